@@ -12,6 +12,7 @@ nothing has failed but --for has left tests to a later run. The packages and the
 afterwards, and so do the logs after a failure."""
 import argparse
 import datetime
+import functools
 import math
 import os
 import platform
@@ -119,22 +120,46 @@ def has_other_kernel(test):
         os.environ.get(name) for name in SETTINGS if name.endswith(("_KERNEL", "_MODULES")))
 
 
-def resumable(tests, recorded):
-    """Returns the recorded results that hold for this code and this machine's system.
+@functools.cache
+def is_named_by_lab(path):
+    return any(path.encode() in file.read_bytes() for file in (TESTS / "lab").rglob("*")
+               if file.is_file() and file.suffix != ".md")
 
-    The reports change with the results, so only the tests that read them are outdated by that."""
+
+def outdates(path, test):
+    """Returns whether a change to that file can change the test's result.
+
+    The reports change with the results, so they outdate only the tests that read them. The lab
+    takes hours, and reads neither other tests nor the pages that it does not name."""
+    if path in REPORTS:
+        return test == "format" or test.startswith("doc/")
+    if not suites.is_lab_test(test):
+        return True
+    if path.startswith(("tests/lab/t/", "tests/unit/", "tests/runner/")):
+        return TOP / path == suites.source_of(test) or path == "tests/runner/plan.py"
+    return not path.endswith(".md") or is_named_by_lab(path)
+
+
+def ran_on_same_kernel(result):
+    """Nothing says whether two replaced kernels are the same. But DRBD 9 is always such a module,
+    and the platform has its version."""
+    if suites.needs_drbd9(result.test):
+        return True
+    return not (has_other_kernel(result.test) or result.platform.endswith(OTHER_KERNEL))
+
+
+def resumable(tests, recorded):
+    """Returns the recorded results that hold for this code and this machine's system."""
     if reason := why_not_recorded():
         raise UsageError(f"--resume: {reason}")
     changes = {commit: changed_since(commit) for commit in {r.commit for r in recorded.values()}}
     found = []
     for result in (recorded[test] for test in tests if test in recorded):
-        reads_reports = result.test == "format" or result.test.startswith("doc/")
         changed = changes[result.commit]
-        same_code = changed is not None and changed <= (set() if reads_reports else REPORTS)
+        same_code = changed is not None and not any(outdates(path, result.test) for path in changed)
         same_system = (not suites.runs_on_host_system(result.test) or
                        result.platform.split(",")[0] == host_system())
-        # Nothing says whether two such kernels are the same.
-        same_kernel = not (has_other_kernel(result.test) or result.platform.endswith(OTHER_KERNEL))
+        same_kernel = ran_on_same_kernel(result)
         if same_code and same_system and same_kernel and (result.passed or result.failed):
             found.append(result)
     return found

@@ -54,6 +54,11 @@ def lab_of(test):
     return headers.get("engine", "uml"), headers.get("release", release)
 
 
+def needs_drbd9(test):
+    return test.endswith(DRBD9) or is_lab_test(test) and bool(
+        re.search(r"(?m)^# drbd: .*9", source_of(test).read_text(encoding="utf-8")))
+
+
 def runs_on_host_system(test):
     return not is_lab_test(test) or lab_of(test) == ("uml", "")
 

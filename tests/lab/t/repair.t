@@ -54,8 +54,8 @@ check_and_swap
 # --- the Secondary's disk fails
 break_disk "$peer"
 must "the Secondary's disk fails" await_disk_only_on "$at"
-ok "ferry status advises only a repair" status_is vm1 \
-	'.attention | join(" ") | contains("ferry repair vm1") and (contains("ferry recover") | not)'
+ok "ferry status advises only a repair" status_is vm1 '.attention | join(" ") |
+	contains("ferry repair vm1") and (contains("ferry recover") | not)'
 replace_disk "$peer"
 repairs "it is repaired, from that node" "$peer"
 check_and_swap
