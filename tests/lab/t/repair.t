@@ -52,10 +52,11 @@ repairs "the replaced disk is repaired" "$at" vm1
 check_and_swap
 
 # --- the Secondary's disk fails
+ferry "$at" recover vm1 # the pause for the migration, if a monitor has seen it
 break_disk "$peer"
 must "the Secondary's disk fails" await_disk_only_on "$at"
-ok "ferry status advises only a repair" status_is vm1 '.attention | join(" ") |
-	contains("ferry repair vm1") and (contains("ferry recover") | not)'
+is "ferry status advises only a repair" \
+	"$(status_of vm1 '.attention[] | scan("run: .*")')" "run: ferry repair vm1"
 replace_disk "$peer"
 repairs "it is repaired, from that node" "$peer"
 check_and_swap
