@@ -76,6 +76,10 @@ int cluster_resource_wanted(const char *rsc, struct ferry_deadline deadline,
 /*
  * Make Pacemaker forget the history of the resource RSC on NODE alone, and probe it there again.
  * Does not wait for the probe. Returns 0 or -errno.
+ *
+ * RSC is a primitive. For a clone, crm_resource would repeat this for each instance, while the
+ * first has already allowed a start. The node's controller exits if a resource is deleted under a
+ * start that it has accepted: see metadata_complete() in Pacemaker's controld_execd.c.
  */
 int cluster_refresh_on(const char *rsc, const char *node, struct ferry_deadline deadline,
 		       struct ferry_error *err);

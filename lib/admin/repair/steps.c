@@ -329,8 +329,7 @@ static int place(void *data, struct ferry_error *err)
 static int start_replicas(void *data, struct ferry_error *err)
 {
 	const struct repair *repair = data;
-	const xmlNode *clone = repair->disk;
-	const char *disk = cib_id(xml_child(clone, "primitive"));
+	const char *disk = cib_id(xml_child(repair->disk, "primitive"));
 	int r = 0;
 
 	for_each_side (side, &repair->sides) {
@@ -340,8 +339,7 @@ static int start_replicas(void *data, struct ferry_error *err)
 				r = cluster_refresh_on(part, side->name, repair->opts->deadline,
 						       err);
 		if (r == 0 && (TASKS(repair, side) & TASK_START))
-			r = cluster_refresh_on(cib_id(clone), side->name, repair->opts->deadline,
-					       err);
+			r = cluster_refresh_on(disk, side->name, repair->opts->deadline, err);
 	}
 	return r;
 }

@@ -25,6 +25,7 @@ check_and_swap() {
 	ok "it verifies its disk" witness_ticks vg0 1024 120
 	must "no error or reboot: $(witness_since vg0 "$since")" witness_since vg0 "$since"
 }
+disk_refreshes() { on "$1" "grep -c 'that disk-vm1 was deleted' /var/log/pacemaker/pacemaker.log"; }
 await_boot() {
 	must "the guest boots" wait_until "that" 180 witness_rebooted vg0 "$nonce"
 	witness_ticks vg0 5
@@ -58,7 +59,10 @@ must "the Secondary's disk fails" await_disk_only_on "$at"
 is "ferry status advises only a repair" \
 	"$(status_of vm1 '.attention[] | scan("run: .*")')" "run: ferry repair vm1"
 replace_disk "$peer"
+before=$(disk_refreshes "$peer")
 repairs "it is repaired, from that node" "$peer"
+# Another one could meet the start of the replica, and make that node's controller exit.
+is "... with one refresh" "$(disk_refreshes "$peer")" $((${before:?} + 1))
 check_and_swap
 
 # --- a node is reinstalled
