@@ -325,7 +325,10 @@ static int place(void *data, struct ferry_error *err)
 	return repair_place(data, true, err);
 }
 
-/* A refresh is needed, because a cleanup can miss a stopped instance of a clone. */
+/*
+ * A refresh is needed, because a cleanup can miss a stopped instance of a clone. It comes before a
+ * new node is admitted, so that it cannot meet the start there: see cluster_refresh_on().
+ */
 static int start_replicas(void *data, struct ferry_error *err)
 {
 	const struct repair *repair = data;
@@ -398,8 +401,8 @@ static const struct job_step steps[] = {
 	{ "listen", .run = connect_source },
 	{ "discard", .run = discard_data },
 	{ "connect", .run = connect_nodes },
-	{ "place", .run = place },
 	{ "start", .run = start_replicas },
+	{ "place", .run = place },
 	{ "rejoin", .run = rejoin_victims },
 	{ 0 },
 };
