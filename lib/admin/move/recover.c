@@ -83,19 +83,23 @@ static int clean_up_parts(struct move *move, struct ferry_error *err)
 	return await_cleanup(move, err);
 }
 
-/* Refresh the disk's clone if it still has a failure: a cleanup can miss a stopped instance. */
-static int refresh_failed_disk(struct move *move, struct ferry_error *err)
+/* Refresh each disk's clone that still has a failure: a cleanup can miss one of its instances. */
+static int refresh_failed_disks(struct move *move, struct ferry_error *err)
 {
-	const xmlNode *clone = move->guest->disk;
-	int r;
+	bool has_refreshed = false;
 
-	if (!id_list_has(move->state.failed_parts, cib_attr(xml_child(clone, "primitive"), "id")))
-		return 0;
-	move_announce(move, for_shell("crm resource refresh %s"), cib_attr(clone, "id"));
-	r = resources_refresh(cib_attr(clone, "id"), false, move->opts->deadline, err);
-	if (r < 0)
-		return r;
-	return await_cleanup(move, err);
+	ptr_array_for_each (const xmlNode, clone, move->guest->disks) {
+		int r;
+
+		if (!id_list_has(move->state.failed_parts, cib_id(xml_child(clone, "primitive"))))
+			continue;
+		move_announce(move, for_shell("crm resource refresh %s"), cib_id(clone));
+		r = resources_refresh(cib_id(clone), false, move->opts->deadline, err);
+		if (r < 0)
+			return r;
+		has_refreshed = true;
+	}
+	return has_refreshed ? await_cleanup(move, err) : 0;
 }
 
 static int clean_up(struct move *move, struct ferry_error *err)
@@ -113,7 +117,7 @@ static int clean_up(struct move *move, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	return refresh_failed_disk(move, err);
+	return refresh_failed_disks(move, err);
 }
 
 /*

@@ -338,6 +338,12 @@ comes_to "it is disconnected" "2 not-redundant:vm1:"
 ferry node1 repair vm1 --yes
 expect_result "ferry repair deals with it too" 0 '^vm1 \(r0\) is repaired'
 comes_to "it is connected again" 0
+on node2 'drbdadm down r0'
+ok "its monitor fails" wait_until "that" 60 prints data failures
+wait_cluster_idle
+ferry node1 recover vm1
+expect_result "ferry recover cleans that up" 0 '^Recovered'
+comes_to "nothing is left of it" 0
 change 'crm configure delete with-data data-first && crm resource stop c-data'
 
 # --- the replicas

@@ -338,6 +338,21 @@ static void test_refresh_is_needed(void **state)
 	assert_null(cluster.failure);
 }
 
+static void test_refresh_of_second_disk(void **state)
+{
+	g_autofree char *xml = g_strdup_printf(cib, "");
+	xml_autodoc xmlDoc *doc = parse_xml(xml);
+
+	cluster.cib = doc;
+	set_attribute(doc, "//rsc_colocation", "with-rsc", "c-first");
+	add_xml(doc, "//resources",
+		"<clone id='c-first'><primitive id='first' class='ocf' provider='ferry' "
+		"type='drbd'/></clone>");
+	add_xml(doc, "//constraints",
+		"<rsc_colocation rsc='vm1' with-rsc='c-disk' score='INFINITY'/>");
+	test_refresh_is_needed(state);
+}
+
 static void test_failure_returns(void **state)
 {
 	cluster.failure = cluster.after_cleanup = "old";
@@ -643,6 +658,7 @@ int main(void)
 		cmocka_unit_test_setup(test_silent_dc_ends_the_wait, reset),
 		cmocka_unit_test_setup(test_stopped_without_a_failure, reset),
 		cmocka_unit_test_setup(test_refresh_is_needed, reset),
+		cmocka_unit_test_setup(test_refresh_of_second_disk, reset),
 		cmocka_unit_test_setup(test_failure_returns, reset),
 		cmocka_unit_test_setup(test_reason_is_unescaped, reset),
 		cmocka_unit_test_setup(test_reason_is_complete, reset),
