@@ -35,6 +35,8 @@ from suites import CORE, ONLY_FULL, TESTS, TOP, UsageError
 RECORDS = {results.RESULTS, results.PAGE}
 # These pages are written by hand, from the results of tests and benchmarks.
 REPORTS = {"README.md", "NEWS", "doc/reference/performance.md"}
+# These parts of the runner choose a lab's release, DRBD and seed.
+LAB_PLANNERS = {"tests/runner/plan.py", "tests/runner/suites.py"}
 # Tests get no other variable of ours: most would make one test less, or something else, than what
 # is recorded. Nor do they get git's, with which a hook would point them at this repository.
 SETTINGS = ("FERRY_CACHE", "FERRY_WAIT_FACTOR", "FERRY_LAB_KERNEL", "FERRY_LAB_MODULES",
@@ -136,16 +138,15 @@ def outdates(path, test):
     if not suites.is_lab_test(test):
         return True
     if path.startswith(("tests/lab/t/", "tests/unit/", "tests/runner/")):
-        return TOP / path == suites.source_of(test) or path == "tests/runner/plan.py"
+        return TOP / path == suites.source_of(test) or path in LAB_PLANNERS
     return not path.endswith(".md") or is_named_by_lab(path)
 
 
 def ran_on_same_kernel(result):
     """Nothing says whether two replaced kernels are the same. But DRBD 9 is always such a module,
-    and the platform has its version."""
-    if suites.needs_drbd9(result.test):
-        return True
-    return not (has_other_kernel(result.test) or result.platform.endswith(OTHER_KERNEL))
+    and a run without one could only skip the tests that need it."""
+    return not has_other_kernel(result.test) and (
+        suites.needs_drbd9(result.test) or not result.platform.endswith(OTHER_KERNEL))
 
 
 def resumable(tests, recorded):
