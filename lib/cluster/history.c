@@ -6,6 +6,7 @@
 #include <glib.h>
 #include <string.h>
 
+#include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/util/cleanup.h"
@@ -33,8 +34,16 @@
 #define NODE_XPATH "/cib/status/node_state[@uname='%s']"
 #define RESOURCE_XPATH NODE_XPATH "//lrm_resource[@id='%s']"
 #define IS_ARRIVAL "[@operation='migrate_from']"
+#define FAILED_ARRIVALS_XPATH OBSOLETE_XPATH IS_ARRIVAL "[@rc-code!='0']"
+/* The failed arrivals of other guests are left to history_prune(), which has to see them. */
 #define OBSOLETE_ARRIVALS_XPATH \
-	NODE_XPATH "//lrm_resource[@provider='ferry']/" OBSOLETE_ENTRIES IS_ARRIVAL
+	NODE_XPATH "//lrm_resource[@provider='ferry']/" OBSOLETE_ENTRIES IS_ARRIVAL \
+		   "[@rc-code='0' or ../@id='%s']"
+/* A member's latest action is a stop that has begun no later than some second. */
+#define EARLY_STOP_XPATH \
+	NODE_XPATH "[@join='member']//lrm_resource[@id='%s']" \
+		   "/lrm_rsc_op[@id=concat(../@id,'_last_0')][@operation='stop']" \
+		   "[@last-rc-change<=%lld]"
 
 /*
  * A migrate_to whose source has not been stopped, or only in the transition of the target's pending
@@ -104,9 +113,25 @@ static int lock_requests(struct ferry_deadline deadline)
 			      deadline_reserve(deadline, 4, INT32_MAX), NULL);
 }
 
+/* Have the source of ARRIVAL, a failed migrate_from, probed if its stop does not seem later. */
+static void supersede_arrival(const char *instance, const xmlNode *arrival,
+			      struct ferry_deadline deadline)
+{
+	const char *source = cib_attr(arrival, "migrate_source");
+	const long long begun = g_ascii_strtoll(cib_attr(arrival, "last-rc-change"), NULL, 10);
+	g_autofree char *xpath = NULL;
+
+	if (!name_valid(source))
+		return;
+	xpath = g_strdup_printf(EARLY_STOP_XPATH, source, instance, begun);
+	if (cluster_cib_has(xpath, deadline, NULL) > 0)
+		call_or_warn(cluster_refresh_on, instance, source, deadline);
+}
+
 int history_prune(const char *instance, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	g_autofree char *xpath = NULL;
+	g_autofree char *xpath = NULL, *failed = NULL;
+	xml_autodoc xmlDoc *arrivals = NULL;
 	ferry_autoclose int lock = -1;
 	int r;
 
@@ -125,10 +150,16 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 	r = pacemaker_is_idle(deadline, err);
 	if (r <= 0)
 		return r;
+	failed = g_strdup_printf(FAILED_ARRIVALS_XPATH, instance);
+	r = pacemaker_query(NULL, failed, deadline, &arrivals, err);
+	if (r < 0)
+		return r;
 	xpath = g_strdup_printf(OBSOLETE_XPATH, instance);
 	r = pacemaker_remove_history(xpath, deadline, err);
 	if (r < 0)
 		return r;
+	xml_for_each_match (arrival, xmlDocGetRootElement(arrivals), "//lrm_rsc_op")
+		supersede_arrival(instance, arrival, deadline);
 	statefile_remove(&history_file, instance, NULL);
 	trace_event("migration-history-pruned", "%s", instance);
 	return 0;
@@ -191,7 +222,7 @@ int history_prepare_target(const char *instance, const char *target, struct ferr
 				  target);
 	if (!xml_xpath_node(xmlDocGetRootElement(doc), "lrm_rsc_op" IS_ARRIVAL))
 		return 0;
-	obsolete = g_strdup_printf(OBSOLETE_ARRIVALS_XPATH, target);
+	obsolete = g_strdup_printf(OBSOLETE_ARRIVALS_XPATH, target, instance);
 	return pacemaker_remove_history(obsolete, deadline, err);
 }
 

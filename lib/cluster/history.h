@@ -43,6 +43,11 @@ enum history history_get(const char *instance);
  * monitor follows a controller restart; with the old entries, every transition would recover the
  * guest.) Other migrations stay, because they still determine where the resource is active.
  *
+ * The target's controller remembers a failed migrate_from, and writes it again after each election,
+ * while the source's migrate_to is lost. Pacemaker then compares the seconds in which that failure
+ * and the source's stop began. Unless the stop is later, it restarts the guest as active on two
+ * nodes (unpack_migrate_from_failure()). In that case the source is probed again, which is later.
+ *
  * If the cluster is not idle, or other guests take all the time, returns 0 and leaves pruning due.
  */
 int history_prune(const char *instance, struct ferry_deadline deadline, struct ferry_error *err);

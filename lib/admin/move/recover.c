@@ -54,12 +54,14 @@ static int clean_up_parts(struct move *move, struct ferry_error *err)
 	 * The guest's own resource needs a refresh: a cleanup would keep the history of a failed
 	 * migration, by which Pacemaker takes the guest for active on two nodes.
 	 */
-	const bool refresh =
+	const bool is_unsettled =
 		state->failure[0] || (state->failed && id_list_has(state->failed_parts, id));
+	/* A cleanup would not find a pruned migrate_from, which the controller still remembers. */
+	const bool refresh = is_unsettled || state->arrival_failed;
 	int r;
 
 	/* A cleanup would leave half of a recent migration, which restarts the guest. */
-	if (!refresh && id_list_has(state->failed_parts, id) && !move->opts->dry_run) {
+	if (!is_unsettled && id_list_has(state->failed_parts, id) && !move->opts->dry_run) {
 		r = prune_history(move, err);
 		if (r < 0)
 			return r;

@@ -309,6 +309,7 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 		if (!reason[0])
 			reason = cib_attr(xml, "exitstatus");
 		state->refused |= strstr(reason, OWNER_REFUSED_HINT) != NULL;
+		state->arrival_failed |= strcmp(task, "migrate_from") == 0;
 		state->disk_failed |= strstr(reason, DRBD_FAILED_DISK_HINT) != NULL;
 		state->faulted |= !strstr(reason, VM_PAUSED_BY_USER);
 		if (is_past_pause(reason, view_report(node, guest)))

@@ -50,6 +50,7 @@ struct guest_state {
 	bool missing; /* it should be running, but is stopped */
 	GPtrArray *failed_parts; /* the IDs of its resources with failed actions or fail counts */
 	bool faulted; /* one of those is more than a pause by its user */
+	bool arrival_failed; /* one of those is a migrate_from */
 	bool disk_failed; /* one of those is a failed or missing backing device */
 
 	/* The nodes' views */
