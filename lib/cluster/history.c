@@ -34,16 +34,16 @@
 #define NODE_XPATH "/cib/status/node_state[@uname='%s']"
 #define RESOURCE_XPATH NODE_XPATH "//lrm_resource[@id='%s']"
 #define IS_ARRIVAL "[@operation='migrate_from']"
-#define FAILED_ARRIVALS_XPATH OBSOLETE_XPATH IS_ARRIVAL "[@rc-code!='0']"
-/* The failed arrivals of other guests are left to history_prune(), which has to see them. */
+#define IS_FAILED_MIGRATION "[starts-with(@operation,'migrate_')][@rc-code!='0']"
+/* The failed ones are left to those who call supersede_failures(). */
 #define OBSOLETE_ARRIVALS_XPATH \
 	NODE_XPATH "//lrm_resource[@provider='ferry']/" OBSOLETE_ENTRIES IS_ARRIVAL \
-		   "[@rc-code='0' or ../@id='%s']"
-/* A member's latest action is a stop that has begun no later than some second. */
+		   "[not(@rc-code!='0')]"
+/* A member's latest action has left the resource stopped, and began no later than some second. */
 #define EARLY_STOP_XPATH \
 	NODE_XPATH "[@join='member']//lrm_resource[@id='%s']" \
-		   "/lrm_rsc_op[@id=concat(../@id,'_last_0')][@operation='stop']" \
-		   "[@last-rc-change<=%lld]"
+		   "/lrm_rsc_op[not(../lrm_rsc_op/@call-id>@call-id)][@last-rc-change<=%lld]" \
+		   "[(@operation='stop' and @rc-code='0') or @rc-code='7']"
 
 /*
  * A migrate_to whose source has not been stopped, or only in the transition of the target's pending
@@ -113,25 +113,45 @@ static int lock_requests(struct ferry_deadline deadline)
 			      deadline_reserve(deadline, 4, INT32_MAX), NULL);
 }
 
-/* Have the source of ARRIVAL, a failed migrate_from, probed if its stop does not seem later. */
-static void supersede_arrival(const char *instance, const xmlNode *arrival,
-			      struct ferry_deadline deadline)
+/* Have the other node of FAILURE's migration probed, if its stop does not seem later. */
+static int supersede_failure(const char *instance, const xmlNode *failure,
+			     struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const char *source = cib_attr(arrival, "migrate_source");
-	const long long begun = g_ascii_strtoll(cib_attr(arrival, "last-rc-change"), NULL, 10);
+	const bool is_arrival = g_str_equal(cib_attr(failure, "operation"), "migrate_from");
+	const char *other = cib_attr(failure, is_arrival ? "migrate_source" : "migrate_target");
+	const long long begun = g_ascii_strtoll(cib_attr(failure, "last-rc-change"), NULL, 10);
 	g_autofree char *xpath = NULL;
+	int r;
 
-	if (!name_valid(source))
-		return;
-	xpath = g_strdup_printf(EARLY_STOP_XPATH, source, instance, begun);
-	if (cluster_cib_has(xpath, deadline, NULL) > 0)
-		call_or_warn(cluster_refresh_on, instance, source, deadline);
+	if (!name_valid(other))
+		return 0;
+	xpath = g_strdup_printf(EARLY_STOP_XPATH, other, instance, begun);
+	r = cluster_cib_has(xpath, deadline, err);
+	return r <= 0 ? r : cluster_refresh_on(instance, other, deadline, err);
+}
+
+/* Likewise for the failed migrations among ENTRIES, an XPath. Returns their number, or -errno. */
+static int supersede_failures(const char *instance, const char *entries,
+			      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *xpath = g_strconcat(entries, IS_FAILED_MIGRATION, NULL);
+	xml_autodoc xmlDoc *doc = NULL;
+	int count = 0, r = pacemaker_query(NULL, xpath, deadline, &doc, err);
+
+	if (r < 0)
+		return r;
+	xml_for_each_match (failure, xmlDocGetRootElement(doc), "//lrm_rsc_op") {
+		r = supersede_failure(instance, failure, deadline, err);
+		if (r < 0)
+			return r;
+		count++;
+	}
+	return count;
 }
 
 int history_prune(const char *instance, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	g_autofree char *xpath = NULL, *failed = NULL;
-	xml_autodoc xmlDoc *arrivals = NULL;
+	g_autofree char *xpath = NULL;
 	ferry_autoclose int lock = -1;
 	int r;
 
@@ -150,16 +170,13 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 	r = pacemaker_is_idle(deadline, err);
 	if (r <= 0)
 		return r;
-	failed = g_strdup_printf(FAILED_ARRIVALS_XPATH, instance);
-	r = pacemaker_query(NULL, failed, deadline, &arrivals, err);
+	xpath = g_strdup_printf(OBSOLETE_XPATH, instance);
+	r = supersede_failures(instance, xpath, deadline, err);
 	if (r < 0)
 		return r;
-	xpath = g_strdup_printf(OBSOLETE_XPATH, instance);
 	r = pacemaker_remove_history(xpath, deadline, err);
 	if (r < 0)
 		return r;
-	xml_for_each_match (arrival, xmlDocGetRootElement(arrivals), "//lrm_rsc_op")
-		supersede_arrival(instance, arrival, deadline);
 	statefile_remove(&history_file, instance, NULL);
 	trace_event("migration-history-pruned", "%s", instance);
 	return 0;
@@ -196,6 +213,22 @@ bool history_awaits_stop(const xmlNode *cib, const char *instance, const char *n
 	return !name_valid(instance) || !name_valid(node) || xml_xpath_node(cib, xpath);
 }
 
+int history_leave(const char *instance, const char *target, struct ferry_deadline deadline,
+		  struct ferry_error *err)
+{
+	g_autofree char *xpath = NULL;
+	int r;
+
+	if (!instance)
+		return 0;
+	if (!name_valid(instance) || !name_valid(target))
+		return error_fail(err, EINVAL, "invalid resource or node name");
+	history_set(instance, HISTORY_LEAVING);
+	xpath = g_strdup_printf(RESOURCE_XPATH "/" OBSOLETE_ENTRIES IS_ARRIVAL, target, instance);
+	r = supersede_failures(instance, xpath, deadline, err);
+	return r <= 0 ? r : pacemaker_remove_history(xpath, deadline, err);
+}
+
 int history_prepare_target(const char *instance, const char *target, struct ferry_deadline deadline,
 			   struct ferry_error *err)
 {
@@ -222,7 +255,7 @@ int history_prepare_target(const char *instance, const char *target, struct ferr
 				  target);
 	if (!xml_xpath_node(xmlDocGetRootElement(doc), "lrm_rsc_op" IS_ARRIVAL))
 		return 0;
-	obsolete = g_strdup_printf(OBSOLETE_ARRIVALS_XPATH, target, instance);
+	obsolete = g_strdup_printf(OBSOLETE_ARRIVALS_XPATH, target);
 	return pacemaker_remove_history(obsolete, deadline, err);
 }
 

@@ -15,7 +15,8 @@
  *
  * Until then, a cleanup or refresh may still restart a healthy guest. So does one after a failed
  * migration that left a domain on the target, because the probes find the guest active twice. Such
- * a stop must save a checkpoint. The local state is kept in /run/ferry/history/INSTANCE.
+ * a stop must save a checkpoint. After a failed migration, an election may restart it too, until
+ * then. The local state is kept in /run/ferry/history/INSTANCE.
  */
 #pragma once
 
@@ -43,10 +44,11 @@ enum history history_get(const char *instance);
  * monitor follows a controller restart; with the old entries, every transition would recover the
  * guest.) Other migrations stay, because they still determine where the resource is active.
  *
- * The target's controller remembers a failed migrate_from, and writes it again after each election,
- * while the source's migrate_to is lost. Pacemaker then compares the seconds in which that failure
- * and the source's stop began. Unless the stop is later, it restarts the guest as active on two
- * nodes (unpack_migrate_from_failure()). In that case the source is probed again, which is later.
+ * A controller remembers a failed migrate_to or migrate_from, and writes it again after each
+ * election, while the other node's half of the migration is lost. Pacemaker then compares the
+ * seconds in which that failure and the other node's stop began. Unless the stop is later, it
+ * restarts the guest as active on two nodes (unpack_migrate_from_failure()). In that case the other
+ * node is probed again, which is later, and which clears the guest's fail counts there.
  *
  * If the cluster is not idle, or other guests take all the time, returns 0 and leaves pruning due.
  */
@@ -85,8 +87,15 @@ bool history_is_dangling(const xmlNode *cib, const char *instance, const char *n
 bool history_awaits_stop(const xmlNode *cib, const char *instance, const char *node);
 
 /*
- * Before a migration with a takeover: make sure that Pacemaker will consider the guest active on
- * TARGET once migrate_to has succeeded. If not, it might start the guest on the source.
+ * Before every migration: set HISTORY_LEAVING, and delete an earlier failed migrate_from on
+ * TARGET. After an aborted transition, Pacemaker would take that for the end of this migration.
+ */
+int history_leave(const char *instance, const char *target, struct ferry_deadline deadline,
+		  struct ferry_error *err);
+
+/*
+ * After that, for a migration with a takeover: make sure that Pacemaker will consider the guest
+ * active on TARGET once migrate_to has succeeded. If not, it might start the guest on the source.
  *
  * An obsolete migrate_from there would prevent that, and is deleted at once, though that aborts the
  * transition. So would an entry that seems later than migrate_to, because Pacemaker compares the

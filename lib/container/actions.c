@@ -24,6 +24,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
+#define HISTORY_TIMEOUT_MS 5000
 #define HEALTH_POLL_MS 1000
 
 /* Matches the errors of crun and runc for a program that the container does not have. */
@@ -592,7 +593,8 @@ static int migrate_to(struct container *ct, struct ferry_error *err)
 				  opts->store);
 	if (!container_is_active(ct) || container_has_failed(ct))
 		return error_fail(err, ESRCH, "not running on this node, or not healthy");
-	history_set(opts->instance, HISTORY_LEAVING);
+	/* If this fails, the migration is at risk only from an aborted transition. */
+	history_leave(opts->instance, target, deadline_min(ct->deadline, HISTORY_TIMEOUT_MS), NULL);
 	return save(ct, target, err);
 }
 

@@ -355,6 +355,55 @@ static void test_old_arrival_is_deleted_before_a_migration(void **state)
 	assert_true(CIB_HAS("//lrm_rsc_op[@id='to5']"));
 }
 
+/*
+ * INSTANCE's migration has failed in second 50, in OPERATION on NODE, and it has been started there
+ * since. On the other node, which Pacemaker could not probe, LATEST are the attributes of its stop.
+ */
+static void add_failed_migration(const char *instance, const char *operation, const char *node,
+				 const char *latest)
+{
+	g_autofree char *failed =
+		g_strdup_printf("<node_state id='%1$s' uname='%1$s'><lrm_resource id='%2$s' "
+				"provider='ferry'>"
+				"<lrm_rsc_op id='failed-%2$s' operation='%3$s' call-id='1' "
+				"rc-code='1' "
+				"last-rc-change='50' migrate_%4$s='other-%1$s'/>"
+				"<lrm_rsc_op id='start' operation='start' call-id='2' rc-code='0'/>"
+				"</lrm_resource></node_state>",
+				node, instance, operation,
+				g_str_equal(operation, "migrate_to") ? "target" : "source");
+	g_autofree char *other =
+		g_strdup_printf("<node_state id='other-%1$s' uname='other-%1$s' join='member'>"
+				"<lrm_resource id='%2$s'>"
+				"<lrm_rsc_op id='stop' operation='stop' call-id='1' rc-code='0' "
+				"%3$s/>"
+				"</lrm_resource></node_state>",
+				node, instance, latest);
+
+	add_to_cib("status", failed);
+	add_to_cib("status", other);
+}
+
+static void test_failed_migration_stays_until_it_is_superseded(void **state)
+{
+	add_failed_migration("f1", "migrate_from", "node21", "last-rc-change='51'");
+	add_failed_migration("f2", "migrate_from", "node22", "last-rc-change='50'");
+	add_failed_migration("f3", "migrate_to", "node23", "last-rc-change='50'");
+
+	assert_int_equal(history_leave("f1", "node22", DEADLINE, NULL), 0);
+	assert_int_equal(history_prepare_target("f1", "node21", DEADLINE, NULL), 0);
+	assert_true(CIB_HAS("//lrm_rsc_op[@id='failed-f1']"));
+	assert_int_equal(history_leave("f1", "node21", DEADLINE, NULL), 0);
+	assert_false(CIB_HAS("//lrm_rsc_op[@id='failed-f1']"));
+
+	assert_true(history_leave("f2", "node22", DEADLINE, NULL) < 0);
+	assert_true(CIB_HAS("//lrm_rsc_op[@id='failed-f2']"));
+	history_set("f3", HISTORY_DUE);
+	WAIT_UNTIL(history_prune("f3", DEADLINE, NULL) < 0);
+	assert_int_equal(history_get("f3"), HISTORY_DUE);
+	assert_true(CIB_HAS("//lrm_rsc_op[@id='failed-f3']"));
+}
+
 static void test_clock_of_the_target_is_ahead(void **state)
 {
 	g_autofree char *xml =
@@ -610,6 +659,7 @@ int main(void)
 		cmocka_unit_test(test_wanted_follows_rules_and_defaults),
 		cmocka_unit_test(test_controller_online),
 		cmocka_unit_test(test_old_arrival_is_deleted_before_a_migration),
+		cmocka_unit_test(test_failed_migration_stays_until_it_is_superseded),
 		cmocka_unit_test(test_clock_of_the_target_is_ahead),
 		cmocka_unit_test(test_release_keeps_other_attributes),
 		cmocka_unit_test(test_replacement_undoes_no_change),

@@ -19,8 +19,12 @@
 
 int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_error *err)
 {
+	const struct ferry_deadline deadline =
+		deadline_min(opts->deadline, deadline_poll_ms(opts->deadline) / CIB_SHARE);
+	const bool is_early = storage_has_handoff(opts) && opts->early_handoff;
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct vm_opts effective = *opts;
+	int r;
 
 	if (strcmp(target, opts->node) == 0)
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "migration target '%s' is this node",
@@ -34,15 +38,13 @@ int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_e
 	 * An early handoff is safe only if Pacemaker will know that the guest is on the target. An
 	 * old migrate_from in the target's history would hide that (doc/design/handoff.md).
 	 */
-	if (storage_has_handoff(opts) && opts->early_handoff &&
-	    history_prepare_target(opts->instance, target,
-				   deadline_min(opts->deadline,
-						deadline_poll_ms(opts->deadline) / CIB_SHARE),
-				   &cause) < 0) {
+	r = history_leave(opts->instance, target, deadline, &cause);
+	if (r == 0 && is_early)
+		r = history_prepare_target(opts->instance, target, deadline, &cause);
+	if (r < 0 && is_early) {
 		/* A guest that stays held on the target is found there by the next start. */
 		log_warning("%s: migrating with handoff=ordered: %s", opts->instance, cause.text);
 		effective.early_handoff = false;
 	}
-	history_set(opts->instance, HISTORY_LEAVING);
 	return migration_run(&effective, target, err);
 }
