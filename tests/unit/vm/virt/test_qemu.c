@@ -20,7 +20,10 @@
 
 #define UUID "6e2fa1a2-0b5e-4c6a-9a53-2f8f0c2b7c11"
 
-/* A process that looks like libvirt's QEMU: a copy of the shell under its name. */
+/*
+ * A process that looks like libvirt's QEMU: a copy of the shell under its name. It waits for a pipe
+ * that it holds open itself, because a child would look like it until its exec.
+ */
 static pid_t fake_qemu(const char *name, const char *uuid)
 {
 	pid_t pid = fork();
@@ -28,12 +31,15 @@ static pid_t fake_qemu(const char *name, const char *uuid)
 	if (pid == 0) {
 		int copy = memfd_create("qemu-system-x86_64", 0);
 		char path[32];
+		int fds[2];
 
+		if (pipe(fds) < 0 || dup2(fds[0], STDIN_FILENO) < 0)
+			_exit(127);
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
 		sendfile(copy, open("/bin/sh", O_RDONLY), NULL, 1 << 30);
 		snprintf(path, sizeof path, "/proc/self/fd/%d", copy);
-		execl(path, "qemu-system-x86_64", "-c", "while :; do sleep 1 & wait; done", "-name",
-		      name, "-S", "-uuid", uuid, (char *)NULL);
+		execl(path, "qemu-system-x86_64", "-c", "read line", "-name", name, "-S", "-uuid",
+		      uuid, (char *)NULL);
 		_exit(127);
 	}
 	assert_true(pid > 0);
