@@ -130,18 +130,19 @@ static int supersede_failure(const char *instance, const xmlNode *failure,
 	return r <= 0 ? r : cluster_refresh_on(instance, other, deadline, err);
 }
 
-/* Likewise for the failed migrations among ENTRIES, an XPath. Returns their number, or -errno. */
-static int supersede_failures(const char *instance, const char *entries,
+/*
+ * Likewise for the failed migrations among ENTRIES, an XPath from the root of DOC, which may be
+ * NULL. Returns their number, or -errno.
+ */
+static int supersede_failures(const char *instance, const xmlDoc *doc, const char *entries,
 			      struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *xpath = g_strconcat(entries, IS_FAILED_MIGRATION, NULL);
-	xml_autodoc xmlDoc *doc = NULL;
-	int count = 0, r = pacemaker_query(NULL, xpath, deadline, &doc, err);
+	int count = 0;
 
-	if (r < 0)
-		return r;
-	xml_for_each_match (failure, xmlDocGetRootElement(doc), "//lrm_rsc_op") {
-		r = supersede_failure(instance, failure, deadline, err);
+	xml_for_each_match (failure, xmlDocGetRootElement(doc), xpath) {
+		const int r = supersede_failure(instance, failure, deadline, err);
+
 		if (r < 0)
 			return r;
 		count++;
@@ -153,6 +154,7 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 {
 	g_autofree char *xpath = NULL;
 	ferry_autoclose int lock = -1;
+	xml_autodoc xmlDoc *entries = NULL;
 	int r;
 
 	if (!instance || !name_valid(instance))
@@ -171,7 +173,10 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 	if (r <= 0)
 		return r;
 	xpath = g_strdup_printf(OBSOLETE_XPATH, instance);
-	r = supersede_failures(instance, xpath, deadline, err);
+	r = pacemaker_query(NULL, xpath, deadline, &entries, err);
+	if (r < 0)
+		return r;
+	r = supersede_failures(instance, entries, "//lrm_rsc_op", deadline, err);
 	if (r < 0)
 		return r;
 	r = pacemaker_remove_history(xpath, deadline, err);
@@ -213,10 +218,42 @@ bool history_awaits_stop(const xmlNode *cib, const char *instance, const char *n
 	return !name_valid(instance) || !name_valid(node) || xml_xpath_node(cib, xpath);
 }
 
-int history_leave(const char *instance, const char *target, struct ferry_deadline deadline,
-		  struct ferry_error *err)
+/* Delete an earlier failed migrate_from in HISTORY, which is the guest's <lrm_resource> on TARGET.
+ */
+static int remove_failed_arrival(const char *instance, const char *target, const xmlDoc *history,
+				 struct ferry_deadline deadline, struct ferry_error *err)
 {
-	g_autofree char *xpath = NULL;
+	g_autofree char *xpath =
+		g_strdup_printf(RESOURCE_XPATH "/" OBSOLETE_ENTRIES IS_ARRIVAL, target, instance);
+	const int r =
+		supersede_failures(instance, history, OBSOLETE_ENTRIES IS_ARRIVAL, deadline, err);
+
+	return r <= 0 ? r : pacemaker_remove_history(xpath, deadline, err);
+}
+
+/* Remove from HISTORY, as above, what would hide the end of a migration with a takeover. */
+static int prepare_takeover(const char *target, const xmlDoc *history,
+			    struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *later =
+		g_strdup_printf("lrm_rsc_op[@last-rc-change>%lld]", (long long)(wall_ms() / 1000));
+	g_autofree char *obsolete = g_strdup_printf(OBSOLETE_ARRIVALS_XPATH, target);
+
+	if (xml_xpath_node(xmlDocGetRootElement(history), later))
+		return error_fail(err, ETIME,
+				  "the clock of %s is ahead; synchronize the nodes' clocks",
+				  target);
+	if (!xml_xpath_node(xmlDocGetRootElement(history), "lrm_rsc_op" IS_ARRIVAL))
+		return 0;
+	return pacemaker_remove_history(obsolete, deadline, err);
+}
+
+int history_leave(const char *instance, const char *target, bool has_takeover,
+		  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *resource = NULL;
+	ferry_autoclose int lock = -1;
+	xml_autodoc xmlDoc *history = NULL;
 	int r;
 
 	if (!instance)
@@ -224,39 +261,16 @@ int history_leave(const char *instance, const char *target, struct ferry_deadlin
 	if (!name_valid(instance) || !name_valid(target))
 		return error_fail(err, EINVAL, "invalid resource or node name");
 	history_set(instance, HISTORY_LEAVING);
-	xpath = g_strdup_printf(RESOURCE_XPATH "/" OBSOLETE_ENTRIES IS_ARRIVAL, target, instance);
-	r = supersede_failures(instance, xpath, deadline, err);
-	return r <= 0 ? r : pacemaker_remove_history(xpath, deadline, err);
-}
-
-int history_prepare_target(const char *instance, const char *target, struct ferry_deadline deadline,
-			   struct ferry_error *err)
-{
-	g_autofree char *later =
-		g_strdup_printf("lrm_rsc_op[@last-rc-change>%lld]", (long long)(wall_ms() / 1000));
-	g_autofree char *resource = NULL, *obsolete = NULL;
-	ferry_autoclose int lock = -1;
-	xml_autodoc xmlDoc *doc = NULL;
-	int r;
-
-	if (!instance)
-		return 0;
-	if (!name_valid(instance) || !name_valid(target))
-		return error_fail(err, EINVAL, "invalid resource or node name");
 	/* Removals are expensive, so read first, and remove the entries of all guests together. */
 	lock = lock_requests(deadline);
 	resource = g_strdup_printf(RESOURCE_XPATH, target, instance);
-	r = pacemaker_query(NULL, resource, deadline, &doc, err);
-	if (r < 0 || !doc)
+	r = pacemaker_query(NULL, resource, deadline, &history, err);
+	if (r < 0 || !history)
 		return r;
-	if (xml_xpath_node(xmlDocGetRootElement(doc), later))
-		return error_fail(err, ETIME,
-				  "the clock of %s is ahead; synchronize the nodes' clocks",
-				  target);
-	if (!xml_xpath_node(xmlDocGetRootElement(doc), "lrm_rsc_op" IS_ARRIVAL))
-		return 0;
-	obsolete = g_strdup_printf(OBSOLETE_ARRIVALS_XPATH, target);
-	return pacemaker_remove_history(obsolete, deadline, err);
+	r = remove_failed_arrival(instance, target, history, deadline, err);
+	if (r < 0 || !has_takeover)
+		return r;
+	return prepare_takeover(target, history, deadline, err);
 }
 
 void history_demote(const char *instance)

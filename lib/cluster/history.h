@@ -89,17 +89,12 @@ bool history_awaits_stop(const xmlNode *cib, const char *instance, const char *n
 /*
  * Before every migration: set HISTORY_LEAVING, and delete an earlier failed migrate_from on
  * TARGET. After an aborted transition, Pacemaker would take that for the end of this migration.
- */
-int history_leave(const char *instance, const char *target, struct ferry_deadline deadline,
-		  struct ferry_error *err);
-
-/*
- * After that, for a migration with a takeover: make sure that Pacemaker will consider the guest
- * active on TARGET once migrate_to has succeeded. If not, it might start the guest on the source.
  *
- * An obsolete migrate_from there would prevent that, and is deleted at once, though that aborts the
- * transition. So would an entry that seems later than migrate_to, because Pacemaker compares the
- * two nodes' clocks: that gives -ETIME.
+ * If the migration HAS_TAKEOVER, also make sure that Pacemaker will consider the guest active on
+ * TARGET once migrate_to has succeeded. If not, it might start the guest on the source. An obsolete
+ * migrate_from there would prevent that, and is deleted at once, though that aborts the transition.
+ * So would an entry that seems later than migrate_to, because Pacemaker compares the two nodes'
+ * clocks: that gives -ETIME.
  */
-int history_prepare_target(const char *instance, const char *target, struct ferry_deadline deadline,
-			   struct ferry_error *err);
+int history_leave(const char *instance, const char *target, bool has_takeover,
+		  struct ferry_deadline deadline, struct ferry_error *err);

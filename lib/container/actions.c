@@ -594,7 +594,8 @@ static int migrate_to(struct container *ct, struct ferry_error *err)
 	if (!container_is_active(ct) || container_has_failed(ct))
 		return error_fail(err, ESRCH, "not running on this node, or not healthy");
 	/* If this fails, the migration is at risk only from an aborted transition. */
-	history_leave(opts->instance, target, deadline_min(ct->deadline, HISTORY_TIMEOUT_MS), NULL);
+	history_leave(opts->instance, target, false, deadline_min(ct->deadline, HISTORY_TIMEOUT_MS),
+		      NULL);
 	return save(ct, target, err);
 }
 

@@ -347,10 +347,11 @@ static void test_old_arrival_is_deleted_before_a_migration(void **state)
 			     "<lrm_rsc_op id='to5' operation='migrate_to' call-id='2'/>"
 			     "<lrm_rsc_op id='stop5' operation='stop' call-id='3' rc-code='0'/>"
 			     "</lrm_resource></node_state>");
-	assert_int_equal(history_prepare_target("vm2", "node6", DEADLINE, NULL), 0);
+	assert_int_equal(history_leave("vm2", "node6", true, DEADLINE, NULL), 0);
+	assert_int_equal(history_leave("vm2", "node5", false, DEADLINE, NULL), 0);
 	assert_true(CIB_HAS("//lrm_rsc_op[@id='from5']"));
 
-	assert_int_equal(history_prepare_target("vm2", "node5", DEADLINE, NULL), 0);
+	assert_int_equal(history_leave("vm2", "node5", true, DEADLINE, NULL), 0);
 	assert_false(CIB_HAS("//lrm_rsc_op[@id='from5']"));
 	assert_true(CIB_HAS("//lrm_rsc_op[@id='to5']"));
 }
@@ -390,13 +391,13 @@ static void test_failed_migration_stays_until_it_is_superseded(void **state)
 	add_failed_migration("f2", "migrate_from", "node22", "last-rc-change='50'");
 	add_failed_migration("f3", "migrate_to", "node23", "last-rc-change='50'");
 
-	assert_int_equal(history_leave("f1", "node22", DEADLINE, NULL), 0);
-	assert_int_equal(history_prepare_target("f1", "node21", DEADLINE, NULL), 0);
+	assert_int_equal(history_leave("f1", "node22", false, DEADLINE, NULL), 0);
+	assert_int_equal(history_leave("f2", "node21", true, DEADLINE, NULL), 0);
 	assert_true(CIB_HAS("//lrm_rsc_op[@id='failed-f1']"));
-	assert_int_equal(history_leave("f1", "node21", DEADLINE, NULL), 0);
+	assert_int_equal(history_leave("f1", "node21", false, DEADLINE, NULL), 0);
 	assert_false(CIB_HAS("//lrm_rsc_op[@id='failed-f1']"));
 
-	assert_true(history_leave("f2", "node22", DEADLINE, NULL) < 0);
+	assert_true(history_leave("f2", "node22", false, DEADLINE, NULL) < 0);
 	assert_true(CIB_HAS("//lrm_rsc_op[@id='failed-f2']"));
 	history_set("f3", HISTORY_DUE);
 	WAIT_UNTIL(history_prune("f3", DEADLINE, NULL) < 0);
@@ -419,9 +420,10 @@ static void test_clock_of_the_target_is_ahead(void **state)
 
 	(void)state;
 	add_to_cib("status", xml);
-	assert_int_equal(history_prepare_target("vm3", "node12", DEADLINE, NULL), 0);
-	assert_int_equal(history_prepare_target("vm4", "node5", DEADLINE, NULL), 0);
-	assert_int_equal(history_prepare_target("vm4", "node12", DEADLINE, NULL), -ETIME);
+	assert_int_equal(history_leave("vm3", "node12", true, DEADLINE, NULL), 0);
+	assert_int_equal(history_leave("vm4", "node5", true, DEADLINE, NULL), 0);
+	assert_int_equal(history_leave("vm4", "node12", false, DEADLINE, NULL), 0);
+	assert_int_equal(history_leave("vm4", "node12", true, DEADLINE, NULL), -ETIME);
 }
 
 static void test_release_keeps_other_attributes(void **state)

@@ -38,9 +38,7 @@ int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_e
 	 * An early handoff is safe only if Pacemaker will know that the guest is on the target. An
 	 * old migrate_from in the target's history would hide that (doc/design/handoff.md).
 	 */
-	r = history_leave(opts->instance, target, deadline, &cause);
-	if (r == 0 && is_early)
-		r = history_prepare_target(opts->instance, target, deadline, &cause);
+	r = history_leave(opts->instance, target, is_early, deadline, &cause);
 	if (r < 0 && is_early) {
 		/* A guest that stays held on the target is found there by the next start. */
 		log_warning("%s: migrating with handoff=ordered: %s", opts->instance, cause.text);
