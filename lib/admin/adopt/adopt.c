@@ -671,8 +671,7 @@ static int switch_to_gate(void *data, struct ferry_error *err)
 static bool has_score(const struct adoption *adoption)
 {
 	g_autofree char *name =
-		g_strconcat(CIB_PROMOTION_PREFIX,
-			    cib_attr(xml_child(adoption->guest->disk, "primitive"), "id"), NULL);
+		g_strconcat(CIB_PROMOTION_PREFIX, inventory_disk_id(adoption->guest->disk), NULL);
 	char value[32] = "";
 
 	cluster_node_attribute(adoption->nodes->pdata[0], name, adoption->deadline, value,

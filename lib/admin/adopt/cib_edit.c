@@ -237,7 +237,7 @@ void adoption_edit(xmlNode *configuration, const struct managed_guest *guest, st
 	layout->id = guest->id;
 	if (edit.gated) {
 		layout->clone_id = cib_id(guest->disk);
-		layout->disk_id = cib_id(xml_child(guest->disk, "primitive"));
+		layout->disk_id = inventory_disk_id(guest->disk);
 		layout->drbd_resource = guest->drbd;
 	}
 	layout->has_remote_nodes = layout_has_remote_nodes(configuration);

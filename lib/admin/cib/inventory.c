@@ -22,6 +22,11 @@ bool inventory_has_agent(const xmlNode *resource, const char *provider, const ch
 	       g_str_equal(cib_attr(primitive, "provider"), provider);
 }
 
+const char *inventory_disk_id(const xmlNode *disk)
+{
+	return cib_id(xml_child(disk, "primitive"));
+}
+
 const char *inventory_drbd(const xmlNode *disk)
 {
 	return cib_param(xml_child(disk, "primitive"), "drbd_resource");

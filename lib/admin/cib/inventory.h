@@ -39,6 +39,9 @@ GPtrArray *inventory_list(const xmlNode *configuration);
 /* Whether RESOURCE (may be NULL), or the first primitive in it, has the agent PROVIDER:TYPE. */
 bool inventory_has_agent(const xmlNode *resource, const char *provider, const char *type);
 
+/* Returns the ID of the primitive in the clone DISK, by which Pacemaker records its history. */
+const char *inventory_disk_id(const xmlNode *disk);
+
 /* Returns the DRBD resource of the clone DISK. */
 const char *inventory_drbd(const xmlNode *disk);
 

@@ -93,7 +93,7 @@ static int refresh_failed_disks(struct move *move, struct ferry_error *err)
 	ptr_array_for_each (const xmlNode, clone, move->guest->disks) {
 		int r;
 
-		if (!id_list_has(move->state.failed_parts, cib_id(xml_child(clone, "primitive"))))
+		if (!id_list_has(move->state.failed_parts, inventory_disk_id(clone)))
 			continue;
 		move_announce(move, for_shell("crm resource refresh %s"), cib_id(clone));
 		r = resources_refresh(cib_id(clone), false, move->opts->deadline, err);

@@ -263,7 +263,7 @@ static const char *find_missing_replica(const struct move *move)
  */
 static void start_missing_replica(struct move *move)
 {
-	const char *id = cib_attr(xml_child(move->guest->disk, "primitive"), "id");
+	const char *id = inventory_disk_id(move->guest->disk);
 	const char *node = find_missing_replica(move);
 
 	if (!node)

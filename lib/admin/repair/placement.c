@@ -126,8 +126,7 @@ int repair_place(struct repair *repair, bool apply, struct ferry_error *err)
 	for (unsigned int i = 0; i < repair->conf.ntiebreakers; i++)
 		p.is_tiebreaker |= host == repair->conf.tiebreakers[i];
 	if (repair->disk)
-		r = ban_old_node(&p, cib_id(xml_child(repair->disk, "primitive")),
-				 cib_id(repair->disk), err);
+		r = ban_old_node(&p, inventory_disk_id(repair->disk), cib_id(repair->disk), err);
 	if (r == 0)
 		r = update_list(&p, "checkpoint_peers", err);
 	if (r == 0)

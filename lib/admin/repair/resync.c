@@ -9,7 +9,6 @@
 #include "lib/drbd/find.h"
 #include "lib/util/log.h"
 #include "lib/util/units.h"
-#include "lib/util/xml.h"
 
 #define SAVE_CHUNK (512 * (uint64_t)MIB) /* well within the time limit of node_call() */
 #define POLL_MS 3000
@@ -382,7 +381,7 @@ static int restart_tiebreaker(const struct repair *repair, const struct side *si
 	trace_event("repair-tiebreaker", "%s: %s", repair->resource, side->name);
 	r = repair_call(repair, side, &repair_op_stop_tiebreaker, NULL, NULL, err);
 	/* Even after an error or a timeout, it may have stopped. */
-	refreshed = cluster_refresh_on(cib_id(xml_child(repair->disk, "primitive")), side->name,
+	refreshed = cluster_refresh_on(inventory_disk_id(repair->disk), side->name,
 				       deadline_in(REFRESH_TIMEOUT_MS), err);
 	if (r < 0 || refreshed < 0)
 		return r < 0 ? r : refreshed;

@@ -332,7 +332,7 @@ static int place(void *data, struct ferry_error *err)
 static int start_replicas(void *data, struct ferry_error *err)
 {
 	const struct repair *repair = data;
-	const char *disk = cib_id(xml_child(repair->disk, "primitive"));
+	const char *disk = inventory_disk_id(repair->disk);
 	int r = 0;
 
 	for_each_side (side, &repair->sides) {

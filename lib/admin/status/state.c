@@ -148,7 +148,7 @@ static void read_placement(const struct managed_guest *guest, const xmlNode *ins
 static bool is_disk(const struct managed_guest *guest, const char *id)
 {
 	ptr_array_for_each (const xmlNode, disk, guest->disks)
-		if (g_str_equal(cib_id(xml_child(disk, "primitive")), id))
+		if (g_str_equal(inventory_disk_id(disk), id))
 			return true;
 	return false;
 }

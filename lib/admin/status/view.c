@@ -91,8 +91,7 @@ static bool has_instance_for(const struct view *view, const xmlNode *clone, cons
 bool view_clone_belongs_on(const struct view *view, const xmlNode *clone, const char *node)
 {
 	const GPtrArray *instances =
-		view->instances ? g_hash_table_lookup(view->instances,
-						      cib_id(xml_child(clone, "primitive")))
+		view->instances ? g_hash_table_lookup(view->instances, inventory_disk_id(clone))
 				: NULL;
 
 	for (unsigned int i = 0; instances && i < instances->len; i++)
