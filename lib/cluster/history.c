@@ -34,11 +34,12 @@
 #define NODE_XPATH "/cib/status/node_state[@uname='%s']"
 #define RESOURCE_XPATH NODE_XPATH "//lrm_resource[@id='%s']"
 #define IS_ARRIVAL "[@operation='migrate_from']"
-#define IS_FAILED_MIGRATION "[starts-with(@operation,'migrate_')][@rc-code!='0']"
+#define IS_MIGRATION "[starts-with(@operation,'migrate_')]"
+#define IS_FAILED_MIGRATION IS_MIGRATION "[@rc-code!='0']"
+#define HAS_NOT_FAILED "[not(@rc-code!='0')]"
 /* The failed ones are left to those who call supersede_failures(). */
 #define OBSOLETE_ARRIVALS_XPATH \
-	NODE_XPATH "//lrm_resource[@provider='ferry']/" OBSOLETE_ENTRIES IS_ARRIVAL \
-		   "[not(@rc-code!='0')]"
+	NODE_XPATH "//lrm_resource[@provider='ferry']/" OBSOLETE_ENTRIES IS_ARRIVAL HAS_NOT_FAILED
 /* A member's latest action has left the resource stopped, and began no later than some second. */
 #define EARLY_STOP_XPATH \
 	NODE_XPATH "[@join='member']//lrm_resource[@id='%s']" \
@@ -46,14 +47,30 @@
 		   "[(@operation='stop' and @rc-code='0') or @rc-code='7']"
 
 /*
- * A migrate_to whose source has not been stopped, or only in the transition of the target's pending
- * stop. A transition key is ACTION:TRANSITION:CODE:DC, and a pending action has call-id -1.
+ * An entry from another transition than the pending stop of a node and resource. A transition key
+ * is ACTION:TRANSITION:CODE:DC, and a pending action has call-id -1.
  */
+#define IS_BEFORE_STOP \
+	"[substring-after(@transition-key,':')!=substring-after(" RESOURCE_XPATH \
+	"/lrm_rsc_op[@operation='stop'][@call-id=-1]/@transition-key,':')]"
+
+/* A migrate_to whose source has not been stopped, or only together with the target. */
 #define DANGLING_XPATH \
 	"//lrm_resource[@id='%s']/lrm_rsc_op[@operation='migrate_to'][@rc-code='0']" \
-	"[@migrate_target='%s'][not(../lrm_rsc_op[substring-after(@transition-key,':')!=" \
-	"substring-after(" RESOURCE_XPATH "/lrm_rsc_op[@operation='stop'][@call-id=-1]" \
-	"/@transition-key,':')]/@call-id>@call-id)]"
+	"[@migrate_target='%s'][not(../lrm_rsc_op" IS_BEFORE_STOP "/@call-id>@call-id)]"
+
+/* A failed migration with a later result on its node. A pending stop hides that of the start. */
+#define PAST_FAILURE_XPATH \
+	"//lrm_resource[@id='%s']/lrm_rsc_op" IS_FAILED_MIGRATION "[@call-id>=0]" \
+	"[../lrm_rsc_op[@rc-code='0' or @rc-code='7' or @rc-code='190']/@call-id>@call-id]"
+/*
+ * A member's history, if it has lost its half of the migration, and has nothing from after some
+ * second, except together with a stop.
+ */
+#define NOTHING_LATER_XPATH \
+	NODE_XPATH "[@join='member']//lrm_resource[@id='%s'][lrm_rsc_op]" \
+		   "[not(lrm_rsc_op" IS_MIGRATION HAS_NOT_FAILED ")]" \
+		   "[not(lrm_rsc_op[@last-rc-change>%lld]" IS_BEFORE_STOP ")]"
 
 #define UNSTOPPED_SOURCE_XPATH \
 	RESOURCE_XPATH "/lrm_rsc_op[@operation='migrate_to']" \
@@ -113,19 +130,31 @@ static int lock_requests(struct ferry_deadline deadline)
 			      deadline_reserve(deadline, 4, INT32_MAX), NULL);
 }
 
+/* Returns the node that took part in the MIGRATION, other than the one that has this entry. */
+static const char *get_other_node(const xmlNode *migration)
+{
+	const bool is_arrival = g_str_equal(cib_attr(migration, "operation"), "migrate_from");
+
+	return cib_attr(migration, is_arrival ? "migrate_source" : "migrate_target");
+}
+
+/* Returns the second in which the action of ENTRY began, by its node's clock. */
+static long long get_begin(const xmlNode *entry)
+{
+	return g_ascii_strtoll(cib_attr(entry, "last-rc-change"), NULL, 10);
+}
+
 /* Have the other node of FAILURE's migration probed, if its stop does not seem later. */
 static int supersede_failure(const char *instance, const xmlNode *failure,
 			     struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const bool is_arrival = g_str_equal(cib_attr(failure, "operation"), "migrate_from");
-	const char *other = cib_attr(failure, is_arrival ? "migrate_source" : "migrate_target");
-	const long long begun = g_ascii_strtoll(cib_attr(failure, "last-rc-change"), NULL, 10);
+	const char *other = get_other_node(failure);
 	g_autofree char *xpath = NULL;
 	int r;
 
 	if (!name_valid(other))
 		return 0;
-	xpath = g_strdup_printf(EARLY_STOP_XPATH, other, instance, begun);
+	xpath = g_strdup_printf(EARLY_STOP_XPATH, other, instance, get_begin(failure));
 	r = cluster_cib_has(xpath, deadline, err);
 	return r <= 0 ? r : cluster_refresh_on(instance, other, deadline, err);
 }
@@ -211,6 +240,27 @@ bool history_is_dangling(const xmlNode *cib, const char *instance, const char *n
 	return xml_xpath_node(cib, xpath) != NULL;
 }
 
+bool history_seems_active_twice(const xmlNode *cib, const char *instance, const char *node)
+{
+	g_autofree char *failures = NULL;
+
+	if (!instance || !name_valid(instance) || !name_valid(node))
+		return false;
+	failures = g_strdup_printf(PAST_FAILURE_XPATH, instance);
+	xml_for_each_match (failure, cib, failures) {
+		const char *other = get_other_node(failure);
+		g_autofree char *xpath = NULL;
+
+		if (!name_valid(other) || g_str_equal(other, node))
+			continue;
+		xpath = g_strdup_printf(NOTHING_LATER_XPATH, other, instance, get_begin(failure),
+					node, instance);
+		if (xml_xpath_node(cib, xpath))
+			return true;
+	}
+	return false;
+}
+
 bool history_awaits_stop(const xmlNode *cib, const char *instance, const char *node)
 {
 	g_autofree char *xpath = g_strdup_printf(UNSTOPPED_SOURCE_XPATH, node, instance);
@@ -243,7 +293,7 @@ static int prepare_takeover(const char *target, const xmlDoc *history,
 		return error_fail(err, ETIME,
 				  "the clock of %s is ahead; synchronize the nodes' clocks",
 				  target);
-	if (!xml_xpath_node(xmlDocGetRootElement(history), "lrm_rsc_op" IS_ARRIVAL))
+	if (!xml_xpath_node(xmlDocGetRootElement(history), "lrm_rsc_op" IS_ARRIVAL HAS_NOT_FAILED))
 		return 0;
 	return pacemaker_remove_history(obsolete, deadline, err);
 }
@@ -262,7 +312,8 @@ int history_leave(const char *instance, const char *target, bool has_takeover,
 		return error_fail(err, EINVAL, "invalid resource or node name");
 	history_set(instance, HISTORY_LEAVING);
 	/* Removals are expensive, so read first, and remove the entries of all guests together. */
-	lock = lock_requests(deadline);
+	if (has_takeover)
+		lock = lock_requests(deadline);
 	resource = g_strdup_printf(RESOURCE_XPATH, target, instance);
 	r = pacemaker_query(NULL, resource, deadline, &history, err);
 	if (r < 0 || !history)

@@ -14,9 +14,9 @@
  * abort the transition. tests/sim/history shows the problems and the effect of pruning.
  *
  * Until then, a cleanup or refresh may still restart a healthy guest. So does one after a failed
- * migration that left a domain on the target, because the probes find the guest active twice. Such
- * a stop must save a checkpoint. After a failed migration, an election may restart it too, until
- * then. The local state is kept in /run/ferry/history/INSTANCE.
+ * migration that left a domain on the target, because the probes find the guest active twice, and
+ * so may an election after any failed migration. Such a stop must save a checkpoint. The local
+ * state is kept in /run/ferry/history/INSTANCE.
  */
 #pragma once
 
@@ -82,6 +82,13 @@ bool history_end_restarts(const xmlNode *cib, const char *instance, struct ferry
  * Pacemaker calls that migration dangling, and moves such a guest by a restart.
  */
 bool history_is_dangling(const xmlNode *cib, const char *instance, const char *node);
+
+/*
+ * Likewise: whether Pacemaker may take the guest for active on another node as well, because of a
+ * failed migration from which it has recovered. That happens if an election comes before
+ * history_prune(), or if the other node's clock is so far behind that its probe seems earlier too.
+ */
+bool history_seems_active_twice(const xmlNode *cib, const char *instance, const char *node);
 
 /* Whether CIB shows that NODE, as the source of a migration, has yet to complete its stop. */
 bool history_awaits_stop(const xmlNode *cib, const char *instance, const char *node);

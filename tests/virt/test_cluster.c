@@ -387,12 +387,21 @@ static void add_failed_migration(const char *instance, const char *operation, co
 
 static void test_failed_migration_stays_until_it_is_superseded(void **state)
 {
+	static const char arrival[] =
+		"<node_state id='node21'><lrm_resource id='f4' provider='ferry'>"
+		"<lrm_rsc_op id='from21' operation='migrate_from' call-id='1' rc-code='0'/>"
+		"<lrm_rsc_op id='stop21' operation='stop' call-id='2' rc-code='0'/>"
+		"</lrm_resource></node_state>";
+
 	add_failed_migration("f1", "migrate_from", "node21", "last-rc-change='51'");
 	add_failed_migration("f2", "migrate_from", "node22", "last-rc-change='50'");
 	add_failed_migration("f3", "migrate_to", "node23", "last-rc-change='50'");
 
 	assert_int_equal(history_leave("f1", "node22", false, DEADLINE, NULL), 0);
-	assert_int_equal(history_leave("f2", "node21", true, DEADLINE, NULL), 0);
+	assert_int_equal(TOOL("cibadmin", "--modify", "--scope", "status", "--xml-text", arrival),
+			 0);
+	assert_int_equal(history_leave("f4", "node21", true, DEADLINE, NULL), 0);
+	assert_false(CIB_HAS("//lrm_rsc_op[@id='from21']"));
 	assert_true(CIB_HAS("//lrm_rsc_op[@id='failed-f1']"));
 	assert_int_equal(history_leave("f1", "node21", false, DEADLINE, NULL), 0);
 	assert_false(CIB_HAS("//lrm_rsc_op[@id='failed-f1']"));

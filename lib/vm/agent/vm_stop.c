@@ -664,7 +664,8 @@ static bool is_caused_by_history(const struct vm_opts *opts, const xmlNode *cib,
 		return true;
 	/* Behind a gate a suspicion is enough: the owner record refuses a stale checkpoint. */
 	if (storage_has_handoff(opts))
-		return dangling || history_get(opts->instance) == HISTORY_PROBED;
+		return dangling || history_get(opts->instance) == HISTORY_PROBED ||
+		       history_seems_active_twice(cib, opts->instance, opts->node);
 	/* A rescue may use a local store, from which nothing is fetched once this node has left. */
 	if (vm_standby_is_shutdown(cib, opts->node))
 		return false;
