@@ -7,6 +7,7 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/json.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/virt/hypervisor.h"
@@ -17,6 +18,7 @@
 static const struct statefile progress_file = { RUN_DIR, ".json", domain_name_valid };
 static const struct statefile cancel_file = { RUN_DIR, ".cancel", domain_name_valid };
 static const struct statefile record_file = { STATEFILE_LIB "/move", "", domain_name_valid };
+static const struct statefile update_file = { RUN_DIR, ".record", domain_name_valid };
 static const struct statefile lock_file = { STATEFILE_LOCK, ".migration", domain_name_valid };
 static const struct statefile claim_file = { STATEFILE_RUN "/cross", ".claim", domain_name_valid };
 
@@ -74,10 +76,15 @@ bool vm_cross_has_left(const char *domain)
 int migration_file_read(const char *domain, struct migration_record *ret_record,
 			struct ferry_error *err)
 {
+	const struct statefile *file = &update_file;
 	ferry_autofree char *text = NULL;
 	size_t len;
-	int r = statefile_read(&record_file, domain, &text, &len, err);
+	int r = statefile_read(file, domain, &text, &len, err);
 
+	if (r == -ENOENT) {
+		file = &record_file;
+		r = statefile_read(file, domain, &text, &len, err);
+	}
 	if (r == -ENOENT) {
 		memset(ret_record, 0, sizeof *ret_record);
 		return 0;
@@ -85,19 +92,36 @@ int migration_file_read(const char *domain, struct migration_record *ret_record,
 	if (r < 0)
 		return r;
 	r = migration_from_json(text, len, ret_record, err);
-	return statefile_error(&record_file, domain, r, err);
+	return statefile_error(file, domain, r, err);
+}
+
+static bool has_begun(const struct migration_record *record)
+{
+	struct migration_record stored;
+
+	return migration_file_read(record->domain, &stored, NULL) == 0 &&
+	       strcmp(stored.id, record->id) == 0;
 }
 
 int migration_file_write(const struct migration_record *record, struct ferry_error *err)
 {
 	ferry_autofree char *text = migration_to_json(record);
+	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	return statefile_write(&record_file, record->domain, text, err);
+	if (statefile_write(&record_file, record->domain, text, &cause) == 0)
+		return statefile_remove(&update_file, record->domain, err);
+	if (!has_begun(record))
+		return error_copy(err, &cause);
+	log_warning("%s; keeping the migration record in " RUN_DIR, cause.text);
+	return statefile_write(&update_file, record->domain, text, err);
 }
 
 int migration_file_remove(const char *domain, struct ferry_error *err)
 {
-	return statefile_remove(&record_file, domain, err);
+	/* In the other order, an earlier phase would reappear. */
+	const int r = statefile_remove(&record_file, domain, err);
+
+	return r < 0 ? r : statefile_remove(&update_file, domain, err);
 }
 
 int migration_lock(const char *domain, struct ferry_deadline deadline, int *ret_fd,
