@@ -213,6 +213,12 @@ static int monitor(struct container *ct, int *ret_code, struct ferry_error *err)
 			  ct->opts->name);
 		r = -ENOEXEC;
 	}
+	if (r == -ENOSPC) {
+		error_clear(err);
+		error_set(err, OCF_DEGRADED, 0,
+			  "%s: podman's disk is full, so its health is unknown", ct->opts->name);
+		r = -ENOEXEC;
+	}
 	if (r == -ENOEXEC) {
 		*ret_code = OCF_DEGRADED;
 		return 0;
@@ -688,7 +694,7 @@ static int run_locked(void *arg, struct detached *self, struct ferry_error *err)
 	if (r == -EEXIST && action->id == CONTAINER_STOP)
 		return error_ignore(err);
 	/* Pacemaker fences the node if a stop fails. */
-	ct.retries = action->id == CONTAINER_STOP;
+	ct.is_stopping = action->id == CONTAINER_STOP;
 	owner_shared_set_caching(&ct.shared, true);
 	if (r == 0)
 		r = reload(&ct, err);

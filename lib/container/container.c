@@ -47,6 +47,7 @@ static const struct json_field state_fields[] = {
 	{ "dumped", JSON_MEMBER(container_state, dumped), .lenient = true },
 	{ "dumping", JSON_MEMBER(container_state, dumping), .lenient = true },
 	{ "restore_failed", JSON_MEMBER(container_state, restore_failed), .lenient = true },
+	{ "netns", JSON_MEMBER(container_state, netns), .lenient = true },
 	{ "restored", JSON_MEMBER(container_state, restored), .lenient = true },
 	{ 0 },
 };
@@ -185,7 +186,7 @@ bool container_should_retry(const struct container *ct, int r, struct ferry_dead
 			    struct ferry_error *cause)
 {
 	/* An attempt without any time would replace the real cause by a timeout. */
-	if (r != -EIO || !ct->retries || deadline_poll_ms(deadline) < 2 * CONTAINER_RETRY_MS)
+	if (r != -EIO || !ct->is_stopping || deadline_poll_ms(deadline) < 2 * CONTAINER_RETRY_MS)
 		return false;
 	log_warning("%s: %s; trying again", ct->opts->name, cause->text);
 	error_clear(cause);
@@ -300,6 +301,7 @@ void container_note_process(struct container *ct)
 	    statefile_write(&own_run_file, ct->opts->name, format_start(ct, start), NULL) < 0)
 		statefile_remove(&own_run_file, ct->opts->name, NULL);
 	state->has_healthcheck = ct->info.has_healthcheck;
+	memcpy(state->netns, ct->info.netns, sizeof state->netns);
 	state->pid = ct->info.pid;
 	memcpy(state->id, ct->info.id, sizeof state->id);
 	if (proc_start_time(state->pid, &state->start_time, NULL) < 0)

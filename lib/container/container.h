@@ -94,6 +94,7 @@ struct container_state {
 	uint64_t start_time;
 	char id[NAME_SIZE]; /* of the container that has this process; "" if unknown */
 	bool has_healthcheck;
+	char netns[NAME_SIZE]; /* as in struct container_info */
 };
 
 enum container_status { CONTAINER_ABSENT, CONTAINER_STOPPED, CONTAINER_RUNNING, CONTAINER_PAUSED };
@@ -117,6 +118,8 @@ struct container_info {
 	/* podman only */
 	char image[NAME_SIZE]; /* the ID */
 	char apparmor_profile[NAME_SIZE]; /* or "" */
+	char netns[NAME_SIZE]; /* with address_moves, its network namespace for ip(8); or "" */
+	char stop_signal[16]; /* a name or a number; "" if unknown */
 	bool labelled; /* it was created by Ferry */
 	bool same_command; /* it was created with exactly this image, run_opts and run_cmd */
 	bool has_healthcheck, unhealthy;
@@ -136,7 +139,7 @@ struct container {
 	struct container_state state;
 	struct container_info info; /* set by container_refresh() */
 	struct ferry_deadline deadline; /* of the present step of the action */
-	bool retries; /* see container_should_retry() */
+	bool is_stopping; /* the action is a stop, whose failure gets the node fenced */
 
 	char uuid[UUID_SIZE]; /* derived from the name */
 	char staging[PATH_MAX], pre_dump_dir[PATH_MAX], dump_dir[PATH_MAX];
@@ -172,7 +175,7 @@ bool container_has_failed(const struct container *ct);
 
 /*
  * Whether to repeat a call of the runtime that has returned R with the error CAUSE. That is so if R
- * is -EIO (the runtime has failed or was killed), CT->retries is set, and DEADLINE leaves time.
+ * is -EIO (the runtime has failed or was killed), CT->is_stopping is set, and DEADLINE leaves time.
  * Before returning true, this logs and clears CAUSE, and sleeps for a second.
  */
 bool container_should_retry(const struct container *ct, int r, struct ferry_deadline deadline,

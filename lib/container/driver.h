@@ -61,12 +61,18 @@ struct container_driver {
 	int (*shutdown)(const struct container *ct, struct ferry_deadline deadline,
 			struct ferry_error *err);
 
-	/* Also removes what an interrupted create() or restore() has left. Can be repeated. */
+	/*
+	 * Also removes what an interrupted create() or restore() has left. Can be repeated. On a
+	 * full disk, a stop leaves podman's exited container to the next start.
+	 */
 	int (*destroy)(const struct container *ct, struct ferry_error *err);
 
 	int (*unpause)(const struct container *ct, struct ferry_error *err);
 
-	/* Run ARGV in the container. -EIO, with its output, unless it exits with 0. */
+	/*
+	 * Run ARGV in the container. -EIO, with its output, unless it exits with 0. -ENOSPC if
+	 * podman cannot run it, because its disk is full.
+	 */
 	int (*exec)(const struct container *ct, const char *const argv[], struct ferry_error *err);
 
 	/*

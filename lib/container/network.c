@@ -16,7 +16,6 @@
 #include "lib/container/driver.h"
 #include "lib/util/log.h"
 
-#define NETNS_DIR "/run/netns/"
 #define INTERFACE "eth0"
 #define GUARD_RULES FERRY_PKGDATADIR "/host/restore-guard.nft"
 /* The table is added first, so that deleting it succeeds even if there was no guard. */
@@ -105,6 +104,16 @@ int network_delete(const struct container *ct, struct ferry_error *err)
 	/* The kernel would delete the interface only later, and until then its address answers. */
 	IP(ct, NULL, "-netns", netns_name(path), "link", "delete", INTERFACE);
 	return IP(ct, err, "netns", "delete", netns_name(path));
+}
+
+int network_disconnect(const struct container *ct, struct ferry_error *err)
+{
+	const char *netns = ct->info.netns;
+	g_autofree char *path = g_strconcat(NETNS_DIR, netns, NULL);
+
+	if (!name_valid(netns) || access(path, F_OK) < 0)
+		return 0;
+	return IP(ct, err, "-netns", netns, "link", "set", "group", "default", "down");
 }
 
 static int call_in_namespace(const char *netns, int (*fn)(void))

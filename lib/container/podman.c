@@ -9,9 +9,11 @@
 
 #include "lib/container/criu.h"
 #include "lib/container/driver.h"
+#include "lib/container/network.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/proc.h"
 
 #define EXPORT_FILE "podman.tar"
 
@@ -26,6 +28,10 @@
 
 /* Makes podman run the wrapper of netavark, which guards the network: see network.h. */
 #define ENV_GUARD "CONTAINERS_HELPER_BINARY_DIR=" RUNTIME_WRAPPERS
+
+/* Matches podman's failure to record a container's state, but no error of a program in it. */
+#define NO_SPACE_PATTERN \
+	"Error: .*container [0-9a-f]{64}.*(database or disk is full|no space left on device)"
 
 static const char *const plain_env[] = { ENV_NO_TIMER, NULL };
 
@@ -44,13 +50,23 @@ static GPtrArray *podman(const struct container *ct)
 	return command;
 }
 
-/* Run podman with ARGS, which end with NULL. Returns as command_run() does. */
+static bool is_disk_full(const struct ferry_error *err)
+{
+	return g_regex_match_simple(NO_SPACE_PATTERN, err->text, G_REGEX_RAW, 0);
+}
+
+/* Run podman with ARGS, which end with NULL. Returns as command_run() does, or -ENOSPC. */
 static int run_podman(const struct container *ct, const char *const args[], struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) command = podman(ct);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r;
 
 	command_add_all(command, args);
-	return command_run(command, plain_env, ct->deadline, err);
+	r = command_run(command, plain_env, ct->deadline, &cause);
+	if (r == 0)
+		return 0;
+	return error_copy_as(err, is_disk_full(&cause) ? ENOSPC : -r, &cause);
 }
 
 #define PODMAN(ct, err, ...) run_podman(ct, ARGV(__VA_ARGS__), err)
@@ -89,19 +105,38 @@ static bool adopt(const struct container *ct, const struct container_info *info)
 	return true;
 }
 
+/*
+ * podman inspect writes only to record an exit, so a full disk as the CAUSE of its failure shows
+ * that the container has exited. An unknown one then counts as absent: podman can create no other
+ * in its place. For a held container this fails, as a dump that is not exported would be missed.
+ */
+static int explain_failed_query(const struct container *ct, const struct ferry_error *cause,
+				struct container_info *ret_info, struct ferry_error *err)
+{
+	if (!is_disk_full(cause) || ct->state.meta.state == RUN_META_HELD)
+		return error_copy(err, cause);
+	if (!ct->state.id[0] || !strstr(cause->text, ct->state.id))
+		return 0;
+	ret_info->status = CONTAINER_STOPPED;
+	memcpy(ret_info->id, ct->state.id, sizeof ret_info->id);
+	memcpy(ret_info->netns, ct->state.netns, sizeof ret_info->netns);
+	return 0;
+}
+
 static int query_name(const struct container *ct, struct container_info *ret_info,
 		      struct ferry_error *err)
 {
 	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
 	*ret_info = (struct container_info){ .status = CONTAINER_ABSENT };
 	if (!run_is_installed("podman"))
 		return 0;
 	r = inspect(ct, "container", ct->opts->name, "{{json .}}", "no such container", &result,
-		    err);
+		    &cause);
 	if (r < 0)
-		return r == -ENOENT ? 0 : r;
+		return r == -ENOENT ? 0 : explain_failed_query(ct, &cause, ret_info, err);
 	r = podman_parse_inspect(result.out, result.out_len, ct->opts, ret_info, err);
 	if (r < 0)
 		return r;
@@ -480,8 +515,15 @@ static int podman_shutdown(const struct container *ct, struct ferry_deadline dea
 			   struct ferry_error *err)
 {
 	g_autofree char *seconds = g_strdup_printf("%d", deadline_poll_ms(deadline) / 1000);
+	const struct container_info *info = &ct->info;
+	int r = PODMAN(ct, err, "stop", "--time", seconds, info->id);
 
-	return PODMAN(ct, err, "stop", "--time", seconds, ct->info.id);
+	if (r != -ENOSPC || !info->runtime[0])
+		return r;
+	error_clear(err);
+	r = RUN(deadline, NULL, err, info->runtime, "kill", info->id,
+		info->stop_signal[0] ? info->stop_signal : "TERM");
+	return r < 0 ? r : proc_signal_and_wait(info->pid, 0, deadline, err);
 }
 
 /*
@@ -557,6 +599,21 @@ static void remove_volumes(const struct container *ct)
 	}
 }
 
+/* After podman has failed with ERR, for lack of space: end the container, and free its address. */
+static int destroy_without_podman(const struct container *ct, struct ferry_error *err)
+{
+	int r = 0;
+
+	if (!ct->is_stopping || (container_is_active(ct) && !ct->info.runtime[0]))
+		return -ENOSPC;
+	log_warning("%s: podman's disk is full, so the next start removes the container",
+		    ct->opts->name);
+	error_clear(err);
+	if (container_is_active(ct))
+		r = oci_delete(ct->info.runtime, ct->info.id, ct->deadline, err);
+	return r < 0 ? r : network_disconnect(ct, err);
+}
+
 static int podman_destroy(const struct container *ct, struct ferry_error *err)
 {
 	int r = 0;
@@ -571,7 +628,7 @@ static int podman_destroy(const struct container *ct, struct ferry_error *err)
 	r = PODMAN(ct, err, "rm", "--force", "--ignore", "--time", "0", ct->info.id);
 	if (r == 0)
 		remove_volumes(ct);
-	return r;
+	return r == -ENOSPC ? destroy_without_podman(ct, err) : r;
 }
 
 static int podman_unpause(const struct container *ct, struct ferry_error *err)
@@ -582,11 +639,11 @@ static int podman_unpause(const struct container *ct, struct ferry_error *err)
 static int podman_exec(const struct container *ct, const char *const argv[],
 		       struct ferry_error *err)
 {
-	g_autoptr(GPtrArray) command = podman(ct);
+	g_autoptr(GPtrArray) args = command_new("exec");
 
-	command_add(command, "exec", id_or_name(ct), NULL);
-	command_add_all(command, argv);
-	return command_run(command, plain_env, ct->deadline, err);
+	command_add(args, id_or_name(ct), NULL);
+	command_add_all(args, argv);
+	return run_podman(ct, command_argv(args), err);
 }
 
 static int podman_healthcheck(const struct container *ct, struct ferry_error *err)

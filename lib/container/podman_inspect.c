@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/container/driver.h"
+#include "lib/container/network.h"
 #include "lib/util/json.h"
 
 /*
@@ -216,6 +217,8 @@ int podman_parse_inspect(const char *json, size_t len, const struct container_op
 	struct json_object *health = json_object_object_get(state, "Health");
 	const char *label = json_get_string(json_object_object_get(config, "Labels"), PODMAN_LABEL);
 	const char *status = json_get_string(state, "Status");
+	const char *netns =
+		json_get_string(json_object_object_get(root, "NetworkSettings"), "SandboxKey");
 	struct container_info info = { .status = CONTAINER_STOPPED };
 
 	*ret_info = (struct container_info){ .status = CONTAINER_ABSENT };
@@ -253,6 +256,10 @@ int podman_parse_inspect(const char *json, size_t len, const struct container_op
 	info.has_healthcheck = has_healthcheck(config);
 	info.unhealthy = strcmp(json_get_string(health, "Status"), "unhealthy") == 0;
 	info.address_moves = address_moves(root);
+	if (info.address_moves && g_str_has_prefix(netns, NETNS_DIR))
+		g_strlcpy(info.netns, netns + strlen(NETNS_DIR), sizeof info.netns);
+	json_read_string(config, "StopSignal", name_valid, info.stop_signal,
+			 sizeof info.stop_signal, NULL);
 	info.restarts = has_restart_policy(root);
 	read_volumes(root, &info);
 	*ret_info = info;

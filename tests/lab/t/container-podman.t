@@ -103,6 +103,33 @@ none "failed export: no firewall rule is left" \
 container node1 stop stop_mode=destroy
 on node1 'umount /var/lib/ferry/container'
 
+# On a full disk, podman can neither stop a container nor inspect one that has exited.
+fill_disk() {
+	on -t 120 node1 'fallocate -l 64G /var/filler; cat /dev/zero >>/var/filler' 2>/dev/null
+}
+addresses_up() { matching "$REDIS_IP" on node1 'ip -all netns exec ip -brief address show up'; }
+for state in running crashed; do
+	does "full disk, $state: start" node1 start
+	ok "full disk, $state: it has its address" prints . addresses_up
+	fill_disk
+	container node1 monitor 'monitor_cmd=busybox true'
+	agent_expect "full disk, $state: degraded" 190 'disk is full'
+	[ $state = running ] || on node1 'pkill -KILL -x redis-server'
+	does "full disk, $state: stop" node1 stop CRM_meta_timeout=120000
+	said "full disk, $state: podman has failed" 'the next start removes the container'
+	none "full disk, $state: it was not destroyed" matching 'did not shut down' echo "$output"
+	none "full disk, $state: it has exited" on node1 'pgrep -x redis-server; true'
+	none "full disk, $state: its address is free" addresses_up
+	fill_disk
+	container node1 monitor CRM_meta_interval=0
+	agent_expect "full disk, $state: a probe" 7
+	does "full disk, $state: another stop" node1 stop CRM_meta_timeout=120000
+	on node1 'rm /var/filler'
+done
+does "full disk: the next start" node1 start
+does "full disk: the next stop" node1 stop stop_mode=destroy
+left_nothing "full disk"
+
 use_podman '-p 6379:6379'
 REDIS_IP=10.77.0.1
 container node1 start

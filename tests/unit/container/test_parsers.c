@@ -51,6 +51,7 @@ static void a_running_container(void **state)
 	assert_false(info.unhealthy || info.labelled || info.address_moves);
 	assert_non_null(strstr(info.criu_dir, info.id));
 	assert_string_equal(info.runtime, "crun");
+	assert_string_equal(info.stop_signal, "SIGTERM");
 	assert_string_equal(info.named_volume, "named");
 	assert_int_equal(strlen(info.anonymous_volumes[0]), 64);
 	assert_string_equal(info.anonymous_volumes[1], "");
@@ -64,6 +65,9 @@ static void other_states(void **state)
 	assert_int_equal(inspect("redis", "\"running\"", "\"exited\"").pid, 0);
 	assert_false(inspect("redis", "\"bridge\"", "\"host\"").address_moves);
 	assert_true(inspect("redis", "\"bridge\"", "\"none\"").address_moves);
+	assert_string_equal(inspect("redis", NULL, NULL).netns, "");
+	assert_string_equal(inspect("redis", "\"-d\"", "\"--ip\"").netns,
+			    "netns-0454ab3b-b2a5-a1e9-b58c-d09f1af78b20");
 	assert_true(inspect("redis", "\"-d\"", "\"--ip\"").address_moves);
 	assert_true(inspect("redis", "\"-d\"", "\"lan:ip=192.0.2.1\"").address_moves);
 	assert_false(inspect("redis", "\"-d\"", "\"--ipc=host\"").address_moves);
