@@ -41,6 +41,9 @@ static const char *const plain_env[] = { ENV_NO_TIMER, NULL };
  */
 static const struct statefile adopted_file = { STATEFILE_LIB "/adopted", ".id", name_valid };
 
+/* The "id" of an exited container that a stop could not remove, and the "time" of that stop. */
+static const struct statefile left_file = { STATEFILE_RUN "/container", ".left", name_valid };
+
 static GPtrArray *podman(const struct container *ct)
 {
 	GPtrArray *command = command_new("podman");
@@ -105,10 +108,21 @@ static bool adopt(const struct container *ct, const struct container_info *info)
 	return true;
 }
 
+/* Returns when a stop has left the container whose ID is in TEXT, by the wall clock; or 0. */
+static int64_t get_left_ms(const struct container *ct, const char *text)
+{
+	json_auto struct json_object *obj = NULL;
+
+	if (statefile_read_json(&left_file, ct->opts->name, &obj, NULL) < 0 ||
+	    !strstr(text, json_get_string(obj, "id")))
+		return 0;
+	return json_get_number(obj, "time");
+}
+
 /*
  * podman inspect writes only to record an exit, so a full disk as the CAUSE of its failure shows
- * that the container has exited. An unknown one then counts as absent: podman can create no other
- * in its place. For a held container this fails, as a dump that is not exported would be missed.
+ * that the container has exited. That answer suffices only for a container that Ferry has run, and
+ * not for a held one, whose dump podman may not have exported.
  */
 static int explain_failed_query(const struct container *ct, const struct ferry_error *cause,
 				struct container_info *ret_info, struct ferry_error *err)
@@ -116,7 +130,7 @@ static int explain_failed_query(const struct container *ct, const struct ferry_e
 	if (!is_disk_full(cause) || ct->state.meta.state == RUN_META_HELD)
 		return error_copy(err, cause);
 	if (!ct->state.id[0] || !strstr(cause->text, ct->state.id))
-		return 0;
+		return get_left_ms(ct, cause->text) ? 0 : error_copy(err, cause);
 	ret_info->status = CONTAINER_STOPPED;
 	memcpy(ret_info->id, ct->state.id, sizeof ret_info->id);
 	memcpy(ret_info->netns, ct->state.netns, sizeof ret_info->netns);
@@ -151,10 +165,12 @@ static int query_name(const struct container *ct, struct container_info *ret_inf
 		memcpy(other.last_run, ret_info->last_run, sizeof other.last_run);
 		*ret_info = other;
 	}
-	/* If Ferry had started the container since the node's boot, there would be a state file. */
+	/* If Ferry had started the container since the node's boot, it would have a file of that.
+	 */
 	ret_info->ran_outside = ret_info->status == CONTAINER_STOPPED &&
 				ct->state.meta.state == RUN_META_NONE &&
-				ret_info->started_ms > wall_ms() - g_get_monotonic_time() / 1000;
+				ret_info->started_ms > wall_ms() - g_get_monotonic_time() / 1000 &&
+				ret_info->started_ms > get_left_ms(ct, ret_info->id);
 	return 0;
 }
 
@@ -511,6 +527,12 @@ static int podman_dump(const struct container *ct, struct ferry_error *err)
 	return r;
 }
 
+/* Whether the runtime may end the active container. podman would apply a restart policy to it. */
+static bool may_bypass_podman(const struct container *ct)
+{
+	return ct->info.runtime[0] && !ct->info.restarts;
+}
+
 static int podman_shutdown(const struct container *ct, struct ferry_deadline deadline,
 			   struct ferry_error *err)
 {
@@ -518,7 +540,7 @@ static int podman_shutdown(const struct container *ct, struct ferry_deadline dea
 	const struct container_info *info = &ct->info;
 	int r = PODMAN(ct, err, "stop", "--time", seconds, info->id);
 
-	if (r != -ENOSPC || !info->runtime[0])
+	if (r != -ENOSPC || !may_bypass_podman(ct))
 		return r;
 	error_clear(err);
 	r = RUN(deadline, NULL, err, info->runtime, "kill", info->id,
@@ -602,16 +624,21 @@ static void remove_volumes(const struct container *ct)
 /* After podman has failed with ERR, for lack of space: end the container, and free its address. */
 static int destroy_without_podman(const struct container *ct, struct ferry_error *err)
 {
+	json_auto struct json_object *left = JSON_STRINGS({ "id", ct->info.id });
 	int r = 0;
 
-	if (!ct->is_stopping || (container_is_active(ct) && !ct->info.runtime[0]))
+	if (!ct->is_stopping || (container_is_active(ct) && !may_bypass_podman(ct)))
 		return -ENOSPC;
 	log_warning("%s: podman's disk is full, so the next start removes the container",
 		    ct->opts->name);
 	error_clear(err);
 	if (container_is_active(ct))
 		r = oci_delete(ct->info.runtime, ct->info.id, ct->deadline, err);
-	return r < 0 ? r : network_disconnect(ct, err);
+	if (r < 0)
+		return r;
+	json_add_int(left, "time", wall_ms());
+	call_or_warn(statefile_write_json, &left_file, ct->opts->name, left);
+	return network_disconnect(ct, err);
 }
 
 static int podman_destroy(const struct container *ct, struct ferry_error *err)
@@ -626,9 +653,11 @@ static int podman_destroy(const struct container *ct, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	r = PODMAN(ct, err, "rm", "--force", "--ignore", "--time", "0", ct->info.id);
-	if (r == 0)
-		remove_volumes(ct);
-	return r == -ENOSPC ? destroy_without_podman(ct, err) : r;
+	if (r < 0)
+		return r == -ENOSPC ? destroy_without_podman(ct, err) : r;
+	statefile_remove(&left_file, ct->opts->name, NULL);
+	remove_volumes(ct);
+	return 0;
 }
 
 static int podman_unpause(const struct container *ct, struct ferry_error *err)
