@@ -233,7 +233,23 @@ fi
 rm /twin.xml && mkfifo /twin.xml
 is "a file that hangs is not blamed on libvirtd" \
 	"$(report true | jq -c '[.problems, .readiness]')" '[[],null]'
+# libvirtd keeps a domain locked while its hook runs, as it does in a deadlock.
+mkdir -p /etc/libvirt/hooks
+cat >/etc/libvirt/hooks/qemu <<'END'
+#!/bin/sh
+[ "$2" != prepare ] || { : >/hooked; read -r _ </twin.xml; }
+END
+chmod +x /etc/libvirt/hooks/qemu
 libvirtd_kill
+libvirtd_start
+virsh -q create /good.xml >/dev/null 2>&1 &
+until_true 120 test -e /hooked || bail_out "the hook runs"
+check "a libvirtd with a locked domain accepts connections" virsh uri
+report true >"$tmp/output"
+expect_output "but it is reported, with the remedy" \
+	"libvirtd does not answer" "run there: systemctl restart libvirtd"
+libvirtd_kill
+: >/twin.xml
 for readiness in true false; do
 	report $readiness >"$tmp/output"
 	expect_output "a dead libvirtd is reported (readiness: $readiness)" \

@@ -27,6 +27,7 @@
 /* No guest is begun in the last quarter of the time, so that the results arrive in time. */
 #define LAST_SHARE 4
 
+#define VIRTQEMUD_SOCKET "/run/libvirt/virtqemud-sock"
 #define TRIAL_DOMAIN "ferry-trial"
 
 struct readiness {
@@ -228,12 +229,13 @@ static int examine_all(void *arg, int fd, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	eventfd_write(readiness->answered_fd, 1);
 	/* Listing the domains locks each of them, so a report that needs no list does without. */
 	if (readiness->requests)
 		r = virt_validator_new(conn, &validator, err);
 	if (r < 0)
 		return r;
+	/* A libvirtd that is deadlocked on one domain still accepts connections for a while. */
+	eventfd_write(readiness->answered_fd, 1);
 	if (readiness->with_details)
 		r = details_describe_host(conn, json_add_object(reply, "hypervisor"), err);
 	if (r < 0)
@@ -290,7 +292,11 @@ int readiness_end(struct readiness *readiness, struct json_object *reply, struct
 		json_add_all(reply, results);
 	/* A later failure need not be libvirtd's: a guest's file system may hang too. */
 	if (r < 0 && eventfd_read(answered_fd, &count) < 0)
-		return error_fail(err, -r, "libvirtd does not answer: %s", cause.text);
+		return error_fail(err, -r,
+				  "libvirtd does not answer: %s; if that lasts, run there: "
+				  "systemctl restart %s",
+				  cause.text,
+				  access(VIRTQEMUD_SOCKET, F_OK) == 0 ? "virtqemud" : "libvirtd");
 	return 0;
 }
 

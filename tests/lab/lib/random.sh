@@ -195,12 +195,15 @@ follow_advice() {
 	printf '%s\n' "$said" | sed "s/--files-from NODE/--files-from $home/" | sed -En "
 		s/.*to finish it, run on (node.): ([^;]*).*undo it: (.*)/\1 \2\n\1 \3/p; t
 		s/.*to finish it, run on (node.): ([^;]*).*/\1 \2/p; t
-		s/^(node.) .*run there: ([^;]*).*/\1 \2/p; t
+		s/^(node.):? .*run there: ([^;]*).*/\1 \2/p; t
 		s/.*run( it again)?: ((ferry|crm) [^;]*).*/$desk \2/p; t
 		s/.*ferry (restore|restart|edit).* again.*/again \1/p" | awk '!seen[$0]++' |
 		while read -r node command; do
 			case $node:$command in
 			again:*) "verb_$command" ;;
+			*"systemctl restart libvirtd") # these nodes have no systemd
+				libvirtd_kill "$node" && libvirtd_start "$node"
+				;;
 			*"ferry repair"* | *"disk remove"*) run "$node" "$command --yes" ;;
 			*"ferry restart"*)
 				# An edit that is installed but not applied waits for a boot.
