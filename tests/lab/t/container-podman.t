@@ -108,8 +108,6 @@ fill_disk() {
 	on -t 120 node1 'fallocate -l 64G /var/filler; cat /dev/zero >>/var/filler' 2>/dev/null
 }
 addresses_up() { matching "$REDIS_IP" on node1 'ip -all netns exec ip -brief address show up'; }
-last_outside_run() { on node1 'cat /var/lib/ferry/namesake/redis.run'; }
-run=$(last_outside_run)
 on node1 'mkdir -p /srv/volume'
 use_podman "$net -v /srv/volume:/volume"
 for state in running crashed; do
@@ -131,7 +129,8 @@ for state in running crashed; do
 	on node1 'rm /var/filler'
 done
 does "full disk: the next start" node1 start
-ok "full disk: what was left has made no checkpoint stale" prints_exactly "$run" last_outside_run
+none "full disk: what was left has made no checkpoint stale" \
+	on node1 'find /var/lib/ferry/namesake -name "*.run"'
 does "full disk: the next stop" node1 stop stop_mode=destroy
 left_nothing "full disk"
 
