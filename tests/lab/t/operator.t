@@ -201,8 +201,9 @@ really_moved() {
 	fi
 }
 
-# predicts WHAT OUTCOME PATTERN [REPAIR]: with an error or a warning that matches. REPAIR is a
-# command that removes a cause which ferry status would go on reporting.
+# predicts WHAT OUTCOME PATTERN [REPAIR [ADVICE]]: with an error or a warning that matches. REPAIR
+# is a command that removes a cause which ferry status would go on reporting. ADVICE is what it
+# must advise afterwards, for the only problem that is left.
 predicts() {
 	wait_cluster_idle 120
 	since=$(now_ms)
@@ -220,7 +221,14 @@ predicts() {
 	${4:-}
 	ferry "$to" recover vm1
 	expect_result "... and recover explains it" 0 "^a migration from $at has failed: "
-	ok "... and repairs it" is_untroubled vm1 "$at"
+	if [ -z "${5:-}" ]; then
+		ok "... and repairs it" is_untroubled vm1 "$at"
+	else
+		ok "... and repairs it" status_is vm1 \
+			".node == \"$at\" and (.attention | map(endswith(\"$5\"))) == [true]"
+		none "... so that no failed action is left" failures
+		none "... and no constraint" move_constraints
+	fi
 	ok "... with the guest's memory" kept
 }
 configure() { admin "crm -F configure $*" >/dev/null 2>&1; }
@@ -343,7 +351,8 @@ ok "status reports a disk that the XML no longer has" \
 
 on "$at" 'ln -s /usr/bin/qemu-system-x86_64 /usr/local/bin/qemu-system-x86_64'
 with_xml "/<emulator/d; s|</devices>|<emulator>/usr/local/bin/qemu-system-x86_64</emulator>&|"
-predicts "an emulator that only one node has" fails "/usr/local/bin/qemu" restore_xml
+predicts "an emulator that only one node has" fails "/usr/local/bin/qemu" restore_xml \
+	"run: ferry restart vm1"
 
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end
