@@ -268,8 +268,7 @@ bool history_awaits_stop(const xmlNode *cib, const char *instance, const char *n
 	return !name_valid(instance) || !name_valid(node) || xml_xpath_node(cib, xpath);
 }
 
-/* Delete an earlier failed migrate_from in HISTORY, which is the guest's <lrm_resource> on TARGET.
- */
+/* Delete an earlier failed migrate_from in HISTORY, the guest's <lrm_resource> on TARGET. */
 static int remove_failed_arrival(const char *instance, const char *target, const xmlDoc *history,
 				 struct ferry_deadline deadline, struct ferry_error *err)
 {

@@ -165,8 +165,7 @@ static int query_name(const struct container *ct, struct container_info *ret_inf
 		memcpy(other.last_run, ret_info->last_run, sizeof other.last_run);
 		*ret_info = other;
 	}
-	/* If Ferry had started the container since the node's boot, it would have a file of that.
-	 */
+	/* If Ferry had started the container since the node's boot, a file would say so. */
 	ret_info->ran_outside = ret_info->status == CONTAINER_STOPPED &&
 				ct->state.meta.state == RUN_META_NONE &&
 				ret_info->started_ms > wall_ms() - g_get_monotonic_time() / 1000 &&
