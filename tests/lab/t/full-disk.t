@@ -24,7 +24,7 @@ for handoff in early ordered; do
 	ok "$handoff: the guest arrives" wait_until "that" 120 is_on vm1 "$to"
 	wait_cluster_idle
 	none "$handoff: no action has failed" failures
-	must "$handoff: no node was fenced" no power_logged "$start" killing 1
+	must "$handoff: no node was fenced" prints_exactly 0 power_count "$start" killing
 	none "$handoff: no record is left" \
 		on "$at" 'find /var/lib/ferry/move /run/ferry/migration -type f'
 	on "$at" 'rm /var/filler /var/more; umount /var/lib/ferry/move'

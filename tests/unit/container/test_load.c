@@ -47,7 +47,7 @@ static void test_unreadable_record(void **state)
 
 static const char state_text[] =
 	"{'runtime':'crun','instance':'db','meta':'','store':'/s','fingerprint':'f','dumped':true,"
-	"'dumping':false,'restore_failed':true,'restored':false,'incremental':true,"
+	"'dumping':false,'restore_failed':true,'netns':'n','restored':false,'incremental':true,"
 	"'tcp_established':false,'parameters':'p','written':1798500000000,'other_epochs':3,"
 	"'writable_paths':'/w','shared_paths':'/n','local_paths':'/l','disks':'d',"
 	"'apparmor_profile':'a','id':'i','pid':7,'start_time':8,'healthcheck':true}";
