@@ -705,13 +705,13 @@ static bool needs_only_repair(const struct managed_guest *guest, const struct gu
 }
 
 /* Whether ferry recover has anything to clean up. A pause that lasts would be reported again. */
-static bool needs_recovery(const struct managed_guest *guest, const struct guest_state *state)
+static bool needs_recovery(const struct guest_state *state)
 {
 	const bool only_paused =
 		!state->faulted && state->state == STATE_PAUSED && !state->in_doubt;
 
 	return state->noted_node[0] ||
-	       (state->failed_parts->len > 0 && !only_paused && !needs_only_repair(guest, state));
+	       (state->failed_parts->len > 0 && !only_paused && !state->needs_only_repair);
 }
 
 static void add_warnings(const struct view *view, const struct managed_guest *guest,
@@ -719,6 +719,7 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 {
 	g_autofree char *saved = checkpoints_warning(guest, state);
 
+	state->needs_only_repair = needs_only_repair(guest, state);
 	if (state->failure[0] && state->failed && state->state == STATE_RUNNING &&
 	    view_node_is(view_find_node(view, state->node), "standby")) {
 		attend(state, PROBLEM_ADVICE, "",
@@ -728,7 +729,7 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 	} else if (state->refused && state->state != STATE_RUNNING) {
 		attend(state, PROBLEM_NOT_RUNNING, "", "it cannot run with its memory");
 		advise(state, OWNER_REFUSED_HINT);
-	} else if (needs_recovery(guest, state)) {
+	} else if (needs_recovery(state)) {
 		attend(state, PROBLEM_ADVICE, "", "run: ferry recover %s", guest->id);
 	}
 	if (state->redundancy == REDUNDANCY_LOST)

@@ -52,6 +52,7 @@ struct guest_state {
 	bool faulted; /* one of those is more than a pause by its user */
 	bool arrival_failed; /* one of those is a migrate_from */
 	bool disk_failed; /* one of those is a failed or missing backing device */
+	bool needs_only_repair; /* that is a peer's and the only one, so ferry repair cleans up */
 
 	/* The nodes' views */
 	bool incomplete; /* an online node that may run it has not answered */

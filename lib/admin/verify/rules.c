@@ -73,7 +73,9 @@ static struct difference compare(const struct verify_facts *facts,
 	return found;
 }
 
-static void add_problems(GPtrArray *findings, const char *guest, const GPtrArray *problems)
+/* If NEEDS_REPAIR, the guest's past failures cannot be cleaned up before ferry repair has run. */
+static void add_problems(GPtrArray *findings, const char *guest, const GPtrArray *problems,
+			 bool needs_repair)
 {
 	ptr_array_for_each (const struct problem, problem, problems) {
 		if (problem->code == PROBLEM_ADVICE)
@@ -82,6 +84,8 @@ static void add_problems(GPtrArray *findings, const char *guest, const GPtrArray
 		if (problem->code == PROBLEM_MISMATCH && verify_has(findings, problem->code, guest))
 			continue;
 		verify_add(findings, problem->code, guest, problem->node, "%s", problem->message);
+		if (problem->code == PROBLEM_PAST_FAILURE && needs_repair)
+			verify_advise(findings, "run: ferry repair %s", guest);
 		verify_advise(findings, "%s", problem->hint);
 	}
 }
@@ -448,8 +452,8 @@ static void judge_guest(const struct verify_facts *facts, const struct managed_g
 	static const char *const cpu_path[] = { "hypervisor", "cpu", NULL };
 	const struct difference cpu = compare(facts, guest, NULL, cpu_path);
 
-	add_problems(findings, guest->id, state->attention);
-	if (state->failed)
+	add_problems(findings, guest->id, state->attention, state->needs_only_repair);
+	if (state->failed && !state->needs_only_repair)
 		verify_add(findings, PROBLEM_FAILED, guest->id, "",
 			   "one of its resources is failed or blocked");
 	if ((state->state == STATE_HELD || state->state == STATE_PAUSED) && !state->pending &&
@@ -488,7 +492,7 @@ void verify_judge(const struct verify_facts *facts, GPtrArray *findings)
 {
 	const struct view *view = facts->view;
 
-	add_problems(findings, "", view->problems);
+	add_problems(findings, "", view->problems, false);
 	judge_fencing(facts, findings);
 	judge_quorum(facts, findings);
 	judge_sameness(facts, findings);

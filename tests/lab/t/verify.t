@@ -366,8 +366,9 @@ comes_to "it has ended" 0
 on node2 'drbdadm detach vm1'
 comes_to "a replica without a disk" "2 not-redundant:vm1: past-failure:vm1:node2"
 advises not-redundant 'run: ferry repair vm1$'
+advises past-failure 'run: ferry repair vm1$'
 wait_cluster_idle
-apply_fix past-failure
+change 'ferry repair vm1 --yes'
 comes_to "it has its disk again" 0
 change 'crm node standby node2'
 comes_to "a standby" "2 node-standby::node2 not-redundant:vm1:"

@@ -245,6 +245,18 @@ static void test_volumes_of_a_job_are_not_unused(void **state)
 	expect("");
 }
 
+static void test_failed_disk_of_a_peer(void **state)
+{
+	(void)state;
+	problems_add(states[0].attention, PROBLEM_PAST_FAILURE, "b", "the monitor has failed");
+	states[0].failed = true;
+	expect("past-failure:vm1:b failed:vm1:");
+	assert_string_equal(first_fix(), "run: ferry recover vm1");
+	states[0].needs_only_repair = true;
+	expect("past-failure:vm1:b");
+	assert_string_equal(first_fix(), "run: ferry repair vm1");
+}
+
 static void test_severities_and_ignoring(void **state)
 {
 	(void)state;
@@ -327,6 +339,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_resync, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_volumes_of_a_job_are_not_unused, set_up,
 						tear_down),
+		cmocka_unit_test_setup_teardown(test_failed_disk_of_a_peer, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_severities_and_ignoring, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_each_code_has_its_own_name, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_message_is_not_a_fix, set_up, tear_down),
