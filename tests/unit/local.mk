@@ -197,6 +197,7 @@ UNIT_TESTS += \
 	tests/unit/vm/resource/test_migration_record \
 	tests/unit/vm/resource/test_peer \
 	tests/unit/vm/resource/test_first_boot \
+	tests/unit/vm/resource/test_migration_file \
 	tests/unit/vm/resource/test_reboot \
 	tests/unit/vm/resource/test_remote_checkpoint \
 	tests/unit/vm/resource/test_replicate \
@@ -209,6 +210,8 @@ tests_unit_vm_resource_test_first_boot_LDFLAGS = $(call wrap, \
 tests_unit_vm_resource_test_identity_LDFLAGS = $(call wrap, \
 	virt_find_instance virt_instance_start virt_status_active migration_file_read \
 	statefile_read)
+tests_unit_vm_resource_test_migration_file_LDFLAGS = $(call wrap, \
+	statefile_read statefile_write statefile_remove)
 tests_unit_vm_resource_test_reboot_LDFLAGS = $(call wrap, \
 	vm_managed_save_rename virt_get_definition virt_get_xml io_replace_file virt_define \
 	config_file_keep config_file_put_back)

@@ -107,10 +107,12 @@ int migration_file_write(const struct migration_record *record, struct ferry_err
 {
 	ferry_autofree char *text = migration_to_json(record);
 	struct ferry_error cause = FERRY_ERROR_INIT;
+	/* A write that fails in its last flush has replaced the file all the same. */
+	const bool is_first = !has_begun(record);
 
 	if (statefile_write(&record_file, record->domain, text, &cause) == 0)
 		return statefile_remove(&update_file, record->domain, err);
-	if (!has_begun(record))
+	if (is_first)
 		return error_copy(err, &cause);
 	log_warning("%s; keeping the migration record in " RUN_DIR, cause.text);
 	return statefile_write(&update_file, record->domain, text, err);
