@@ -29,9 +29,10 @@
 /* Makes podman run the wrapper of netavark, which guards the network: see network.h. */
 #define ENV_GUARD "CONTAINERS_HELPER_BINARY_DIR=" RUNTIME_WRAPPERS
 
+#define NO_SPACE_TEXT "(database or disk is full|no space left on device)"
+
 /* Matches podman's failure to record a container's state, but no error of a program in it. */
-#define NO_SPACE_PATTERN \
-	"Error: .*container [0-9a-f]{64}.*(database or disk is full|no space left on device)"
+#define NO_SPACE_PATTERN "Error: .*container [0-9a-f]{64}.*" NO_SPACE_TEXT
 
 static const char *const plain_env[] = { ENV_NO_TIMER, NULL };
 
@@ -108,29 +109,46 @@ static bool adopt(const struct container *ct, const struct container_info *info)
 	return true;
 }
 
-/* Returns when a stop has left the container whose ID is in TEXT, by the wall clock; or 0. */
-static int64_t get_left_ms(const struct container *ct, const char *text)
+/* Returns when a stop has left the container with this ID, by the wall clock; or 0. */
+static int64_t get_left_ms(const struct container *ct, const char *id)
 {
 	json_auto struct json_object *obj = NULL;
 
 	if (statefile_read_json(&left_file, ct->opts->name, &obj, NULL) < 0 ||
-	    !strstr(text, json_get_string(obj, "id")))
+	    !g_str_equal(id, json_get_string(obj, "id")))
 		return 0;
 	return json_get_number(obj, "time");
 }
 
+/* Whether neither the recorded process exists, nor podman's monitor of a container of this name. */
+static bool has_no_process(const struct container *ct)
+{
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+	g_autofree char *name = g_regex_escape_string(ct->opts->name, -1);
+	g_autofree char *pattern = g_strdup_printf("^[^ ]*conmon .* -n %s ", name);
+
+	return !container_has_process(ct, ct->state.pid) &&
+	       run(ARGV("pgrep", "--full", pattern), NULL, ct->deadline, &result, NULL) == 0 &&
+	       result.status == 1;
+}
+
 /*
- * podman inspect writes only to record an exit, so a full disk as the CAUSE of its failure shows
- * that the container has exited. That answer suffices only for a container that Ferry has run, and
- * not for a held one, whose dump podman may not have exported.
+ * podman inspect writes to record an exit, and to prepare its storage after a boot. If a full disk
+ * is the CAUSE of its failure, the processes show that the container is not running. That answer
+ * does not suffice for a held container, whose dump podman may not have exported. Nor does it for a
+ * start, which must know whether another container has the name.
  */
 static int explain_failed_query(const struct container *ct, const struct ferry_error *cause,
 				struct container_info *ret_info, struct ferry_error *err)
 {
-	if (!is_disk_full(cause) || ct->state.meta.state == RUN_META_HELD)
+	const bool is_known = ct->state.id[0] && strstr(cause->text, ct->state.id);
+
+	if (!g_regex_match_simple(NO_SPACE_TEXT, cause->text, G_REGEX_RAW, 0) ||
+	    ct->state.meta.state == RUN_META_HELD ||
+	    !(is_known || ct->is_stopping || ct->opts->probe) || !has_no_process(ct))
 		return error_copy(err, cause);
-	if (!ct->state.id[0] || !strstr(cause->text, ct->state.id))
-		return get_left_ms(ct, cause->text) ? 0 : error_copy(err, cause);
+	if (!is_known)
+		return 0;
 	ret_info->status = CONTAINER_STOPPED;
 	memcpy(ret_info->id, ct->state.id, sizeof ret_info->id);
 	memcpy(ret_info->netns, ct->state.netns, sizeof ret_info->netns);
@@ -537,11 +555,15 @@ static int podman_shutdown(const struct container *ct, struct ferry_deadline dea
 {
 	g_autofree char *seconds = g_strdup_printf("%d", deadline_poll_ms(deadline) / 1000);
 	const struct container_info *info = &ct->info;
+	uint64_t start_time;
 	int r = PODMAN(ct, err, "stop", "--time", seconds, info->id);
 
 	if (r != -ENOSPC || !may_bypass_podman(ct))
 		return r;
 	error_clear(err);
+	/* The runtime refuses a container that has exited meanwhile. */
+	if (proc_start_time(info->pid, &start_time, NULL) == -ESRCH)
+		return 0;
 	r = RUN(deadline, NULL, err, info->runtime, "kill", info->id,
 		info->stop_signal[0] ? info->stop_signal : "TERM");
 	return r < 0 ? r : proc_signal_and_wait(info->pid, 0, deadline, err);

@@ -5,6 +5,7 @@
 # engine: qemu
 # lab: two-node
 # libvirt: no
+# wants: faults
 # shellcheck disable=SC2016 # expanded on the node
 
 . "${FERRY_LAB:?}/lib.sh"
@@ -128,6 +129,37 @@ for state in running crashed; do
 	does "full disk, $state: another stop" node1 stop CRM_meta_timeout=120000
 	on node1 'rm /var/filler'
 done
+
+does "full disk, exit during the stop: start" node1 start
+inject node1 ferry-container shutdown-begin stop
+fill_disk
+(container node1 stop stop_mode=shutdown CRM_meta_timeout=120000; echo "$rc $output") \
+	>"$FERRY_LAB_DIR/stop" &
+must "full disk, exit during the stop: that begins" \
+	wait_until "that" 120 injected node1 ferry-container shutdown-begin
+on node1 'pkill -KILL -x redis-server'
+continue_helper node1 ferry-container
+wait $!
+ok "full disk, exit during the stop: podman has failed, but not the stop" \
+	grep '^0 .*the next start removes the container' "$FERRY_LAB_DIR/stop"
+none "full disk, exit during the stop: it does not wait for a shutdown" \
+	matching 'did not shut down' cat "$FERRY_LAB_DIR/stop"
+on node1 'rm /var/filler'
+
+# After a boot, podman cannot even open its storage. A failed stop would fence the node again.
+does "full disk, reboot: start" node1 start
+fill_disk
+on node1 sync
+lose_power node1
+must "full disk, reboot: the node returns" rejoin node1
+fill_disk
+ok "full disk, reboot: podman fails" prints 'no space' on node1 'podman ps 2>&1; true'
+container node1 monitor CRM_meta_interval=0
+agent_expect "full disk, reboot: a probe" 7
+container node1 start
+agent_expect "full disk, reboot: a start" 1 'no space left'
+does "full disk, reboot: stop" node1 stop CRM_meta_timeout=120000
+on node1 'rm /var/filler'
 does "full disk: the next start" node1 start
 none "full disk: what was left has made no checkpoint stale" \
 	on node1 'find /var/lib/ferry/namesake -name "*.run"'
