@@ -287,7 +287,7 @@ tests_unit_vm_migration_test_worker_LDFLAGS = $(call wrap, \
 	owner_disk_update gate_list_configured drbd_get_state drbd_watch_poll \
 	drbd_watch_close detach_succeed detach_exit_after handoff_release \
 	handoff_file_read storage_load migration_file_read migration_file_write \
-	migration_file_remove migration_lock gate_resource_state guest_reclaim \
+	migration_lock gate_resource_state guest_reclaim \
 	vm_ctx_connect virt_set_run_meta virt_get_info virt_status_read virt_log_migrated \
 	virt_instance_wait_gone detach_run detach_fail takeover_exclude vm_identify \
 	vm_identity_label vm_await_idle migration_progress_clear migration_progress_write \

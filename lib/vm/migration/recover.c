@@ -27,8 +27,6 @@ int migration_advance(struct migration_record *record, enum migration_event even
 				  record->domain, migration_phase_name(record->phase), (int)event);
 	record->phase = next;
 	trace_event("migration-phase", "%s %s", record->domain, migration_phase_name(next));
-	if (next == MIGRATION_NONE)
-		return migration_file_remove(record->domain, err);
 	return migration_file_write(record, err);
 }
 

@@ -92,6 +92,8 @@ int migration_file_read(const char *domain, struct migration_record *ret_record,
 	if (r < 0)
 		return r;
 	r = migration_from_json(text, len, ret_record, err);
+	if (r == 0 && ret_record->phase == MIGRATION_NONE)
+		memset(ret_record, 0, sizeof *ret_record);
 	return statefile_error(file, domain, r, err);
 }
 
@@ -109,21 +111,16 @@ int migration_file_write(const struct migration_record *record, struct ferry_err
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	/* A write that fails in its last flush has replaced the file all the same. */
 	const bool is_first = !has_begun(record);
+	const int r = record->phase == MIGRATION_NONE
+			      ? statefile_remove(&record_file, record->domain, &cause)
+			      : statefile_write(&record_file, record->domain, text, &cause);
 
-	if (statefile_write(&record_file, record->domain, text, &cause) == 0)
+	if (r == 0)
 		return statefile_remove(&update_file, record->domain, err);
 	if (is_first)
 		return error_copy(err, &cause);
 	log_warning("%s; keeping the migration record in " RUN_DIR, cause.text);
 	return statefile_write(&update_file, record->domain, text, err);
-}
-
-int migration_file_remove(const char *domain, struct ferry_error *err)
-{
-	/* In the other order, an earlier phase would reappear. */
-	const int r = statefile_remove(&record_file, domain, err);
-
-	return r < 0 ? r : statefile_remove(&update_file, domain, err);
 }
 
 int migration_lock(const char *domain, struct ferry_deadline deadline, int *ret_fd,

@@ -3,7 +3,7 @@
  * The files of an outgoing migration:
  *
  *   /var/lib/ferry/move/DOMAIN         the migration record
- *   /run/ferry/migration/DOMAIN.record its latest version, if /var has filled up meanwhile
+ *   /run/ferry/migration/DOMAIN.record its latest version, if /var can no longer be written
  *   /run/ferry/lock/DOMAIN.migration   flock(2) lock, held by the migration worker
  *   /run/ferry/migration/DOMAIN.json   the worker's progress
  *   /run/ferry/migration/DOMAIN.cancel a request to the worker
@@ -21,13 +21,12 @@ int migration_file_read(const char *domain, struct migration_record *ret_record,
 			struct ferry_error *err);
 
 /*
- * Replace the record atomically and durably. Only a migration's first record must be durable: if
- * /var fills up later, the migration has to end all the same, or the source's stop would fail. A
- * reboot then brings back an earlier phase, as if the node had crashed before the write.
+ * Replace the record atomically and durably, or delete it if its phase is MIGRATION_NONE. Only a
+ * migration's first record must be durable: if /var fills up or becomes read-only later, the
+ * migration has to end all the same, or the source's stop would fail. A reboot then brings back an
+ * earlier phase, as if the node had crashed before the write.
  */
 int migration_file_write(const struct migration_record *record, struct ferry_error *err);
-
-int migration_file_remove(const char *domain, struct ferry_error *err);
 
 /* Take the lock; closing *RET_FD releases it. -EBUSY if a worker still holds it at DEADLINE. */
 int migration_lock(const char *domain, struct ferry_deadline deadline, int *ret_fd,

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# The source's /var fills up during a migration. That must not fail its stop, which would get the
-# node fenced with all of its guests.
+# The source's /var fills up or becomes read-only during a migration. That must not fail its stop,
+# which would get the node fenced with all of its guests.
 # lab: two-node
 # wants: faults
 
@@ -32,4 +32,23 @@ for handoff in early ordered; do
 	witness_ticks r0 5
 	ok "$handoff: the guest keeps its memory" witness_since r0 "$start"
 done
+
+at=$(locate_resource vm1)
+to=$(peer_of "$at")
+inject "$at" ferry-vm precopy-begin stop
+admin "crm resource move vm1 $to" >/dev/null 2>&1
+must "read-only: the migration begins" wait_until "that" 120 injected "$at" ferry-vm precopy-begin
+must "read-only: so is /var/lib/ferry" on "$at" 'mount --bind -o ro /var/lib/ferry /var/lib/ferry'
+continue_helper "$at" ferry-vm
+ok "read-only: the guest arrives" wait_until "that" 120 is_on vm1 "$to"
+wait_cluster_idle
+none "read-only: no action has failed" failures
+must "read-only: no node was fenced" prints_exactly 0 power_count "$start" killing
+on "$at" 'umount -l /var/lib/ferry'
+admin 'crm resource clear vm1' >/dev/null 2>&1
+ok "read-only: the guest migrates back" migrate_vm "$at"
+ok "read-only: and away again" migrate_vm "$to"
+witness_ticks r0 5
+ok "read-only: the guest keeps its memory" witness_since r0 "$start"
+none "read-only: no record is left" on "$at" 'find /var/lib/ferry/move /run/ferry/migration -type f'
 test_end

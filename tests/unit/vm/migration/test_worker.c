@@ -87,7 +87,6 @@ enum handoff __wrap_handoff_file_read(enum handoff_object of, const char *resour
 int __wrap_migration_file_read(const char *domain, struct migration_record *ret_migration,
 			       struct ferry_error *err);
 int __wrap_migration_file_write(const struct migration_record *m, struct ferry_error *err);
-int __wrap_migration_file_remove(const char *domain, struct ferry_error *err);
 int __wrap_migration_lock(const char *domain, struct ferry_deadline d, int *ret_fd,
 			  struct ferry_error *err);
 int __wrap_storage_load(struct vm_ctx *v, struct ferry_error *err);
@@ -292,15 +291,8 @@ int __wrap_migration_file_write(const struct migration_record *m, struct ferry_e
 	if (record_refused && m->phase == MIGRATION_COMMITTED)
 		return error_set(err, OCF_ERR_GENERIC, ENOSPC, "played");
 	record = *m;
-	note(migration_phase_name(m->phase));
-	return 0;
-}
-
-int __wrap_migration_file_remove(const char *domain, struct ferry_error *err)
-{
-	(void)domain;
-	(void)err;
-	record.phase = MIGRATION_NONE;
+	if (m->phase != MIGRATION_NONE)
+		note(migration_phase_name(m->phase));
 	return 0;
 }
 

@@ -14,7 +14,7 @@
 #include "tests/unit/wrap.h"
 
 static char *in_var, *in_run;
-static enum { VAR_WORKS, VAR_IS_FULL, VAR_FAILS_TO_FLUSH } var;
+static enum { VAR_WORKS, VAR_IS_FULL, VAR_IS_READ_ONLY, VAR_FAILS_TO_FLUSH } var;
 static struct migration_record record;
 
 static char **content_of(const struct statefile *file)
@@ -48,6 +48,8 @@ WRAP(int, statefile_write, const struct statefile *file, const char *key, const 
 
 WRAP(int, statefile_remove, const struct statefile *file, const char *key, struct ferry_error *err)
 {
+	if (content_of(file) == &in_var && var == VAR_IS_READ_ONLY)
+		return error_errno(err, EROFS, "unlink");
 	g_clear_pointer(content_of(file), g_free);
 	return 0;
 }
@@ -70,7 +72,9 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
 	(void)state;
-	return migration_file_remove("vm1", NULL);
+	g_clear_pointer(&in_var, g_free);
+	g_clear_pointer(&in_run, g_free);
+	return 0;
 }
 
 static int write_phase(enum migration_phase phase)
@@ -110,8 +114,26 @@ static void test_later_records_need_no_space(void **state)
 
 	var = VAR_IS_FULL;
 	assert_int_equal(write_phase(MIGRATION_COMMITTED), 0);
-	assert_int_equal(migration_file_remove("vm1", NULL), 0);
-	assert_int_equal(read_phase(), MIGRATION_NONE);
+	assert_int_equal(write_phase(MIGRATION_NONE), 0);
+	assert_true(!in_var && !in_run);
+}
+
+static void test_record_that_cannot_be_deleted(void **state)
+{
+	struct migration_record stored;
+
+	(void)state;
+	assert_int_equal(write_phase(MIGRATION_SENDING), 0);
+	var = VAR_IS_READ_ONLY;
+	assert_int_equal(write_phase(MIGRATION_NONE), 0);
+	assert_int_equal(migration_file_read("vm1", &stored, NULL), 0);
+	assert_int_equal(stored.phase, MIGRATION_NONE);
+	assert_string_equal(stored.id, "");
+
+	var = VAR_WORKS;
+	record.id[0] = 'f';
+	assert_int_equal(write_phase(MIGRATION_SENDING), 0);
+	assert_int_equal(read_phase(), MIGRATION_SENDING);
 }
 
 int main(void)
@@ -119,6 +141,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_first_record_is_durable, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_later_records_need_no_space, set_up,
+						tear_down),
+		cmocka_unit_test_setup_teardown(test_record_that_cannot_be_deleted, set_up,
 						tear_down),
 	};
 
