@@ -30,10 +30,29 @@ int migration_advance(struct migration_record *record, enum migration_event even
 	return migration_file_write(record, err);
 }
 
+/*
+ * Read the record, but pass over a damaged one if the domain has no instance here. That leaves the
+ * migration in doubt, without a token, and is no reason to fail a stop. The file stays.
+ */
+static int read_usable_record(const char *domain, struct migration_record *ret_record,
+			      struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	const int r = migration_file_read(domain, ret_record, &cause);
+
+	if (r == 0)
+		return 0;
+	if (r != -EINVAL || virt_find_instance(domain, NULL) != 0)
+		return error_copy_as(err, -r, &cause);
+	log_warning("%s", cause.text);
+	*ret_record = (struct migration_record){ .phase = MIGRATION_NONE };
+	return 0;
+}
+
 int migration_delete_record(const char *domain, struct ferry_error *err)
 {
 	struct migration_record record;
-	int r = migration_file_read(domain, &record, err);
+	int r = read_usable_record(domain, &record, err);
 
 	if (r < 0 || record.phase == MIGRATION_NONE || record.phase == MIGRATION_SENDING ||
 	    record.phase == MIGRATION_SENT)
@@ -275,7 +294,7 @@ int migration_recover(const char *domain, const struct vm_opts *opts, struct fer
 	ferry_autoclose int lock = -1;
 	struct vm_ctx vm = { .opts = opts, .connect_deadline = vm_connect_deadline(opts) };
 	struct migration_record record;
-	int r = migration_file_read(domain, &record, err);
+	int r = read_usable_record(domain, &record, err);
 
 	if (r < 0 || record.phase == MIGRATION_NONE)
 		return r;

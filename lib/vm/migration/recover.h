@@ -12,7 +12,7 @@
 
 /*
  * Bring an unfinished migration of DOMAIN from this node to a known end. Does nothing without a
- * record, and waits for a running worker. If the worker has died:
+ * record, or with a damaged one and no instance. Waits for a running worker. If that has died:
  *
  *   QEMU still exists                     cancel the job and claim a new epoch
  *   the record or libvirt proves success  write the handoff token, or else confirm it

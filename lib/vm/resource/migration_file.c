@@ -77,6 +77,7 @@ int migration_file_read(const char *domain, struct migration_record *ret_record,
 			struct ferry_error *err)
 {
 	const struct statefile *file = &update_file;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	ferry_autofree char *text = NULL;
 	size_t len;
 	int r = statefile_read(file, domain, &text, &len, err);
@@ -91,8 +92,10 @@ int migration_file_read(const char *domain, struct migration_record *ret_record,
 	}
 	if (r < 0)
 		return r;
-	r = migration_from_json(text, len, ret_record, err);
-	if (r == 0 && ret_record->phase == MIGRATION_NONE)
+	r = migration_from_json(text, len, ret_record, &cause);
+	if (r < 0)
+		error_fail(err, -r, "%s; delete it once the guest is not on this node", cause.text);
+	else if (ret_record->phase == MIGRATION_NONE)
 		memset(ret_record, 0, sizeof *ret_record);
 	return statefile_error(file, domain, r, err);
 }

@@ -16,7 +16,7 @@
 #include "lib/vm/resource/migration_record.h"
 #include "lib/vm/virt/precopy.h"
 
-/* A missing record reads as MIGRATION_NONE. */
+/* A missing record reads as MIGRATION_NONE. A damaged one gives -EINVAL. */
 int migration_file_read(const char *domain, struct migration_record *ret_record,
 			struct ferry_error *err);
 

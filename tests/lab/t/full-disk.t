@@ -51,4 +51,10 @@ ok "read-only: and away again" migrate_vm "$to"
 witness_ticks r0 5
 ok "read-only: the guest keeps its memory" witness_since r0 "$start"
 none "read-only: no record is left" on "$at" 'find /var/lib/ferry/move /run/ferry/migration -type f'
+
+on "$at" ': >/var/lib/ferry/move/vm1'
+agent_run "$at" vm stop config=/etc/ferry/vm1.xml gate=r0
+agent_expect "a damaged record does not fail a stop" 0
+agent_run "$at" vm start config=/etc/ferry/vm1.xml gate=r0
+agent_expect "a start names it" 1 '/var/lib/ferry/move/vm1: .*; delete it once'
 test_end
