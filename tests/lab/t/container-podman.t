@@ -150,8 +150,10 @@ on node1 'rm /var/filler'
 does "full disk, reboot: start" node1 start
 fill_disk
 on node1 sync
-lose_power node1
-must "full disk, reboot: the node returns" rejoin node1
+since=$(now_ms)
+kill_node node1
+must "full disk, reboot: it is fenced" wait_until "that" 120 power_logged "$since" "on node1" 1
+must "full disk, reboot: the node returns" restore_nodes
 fill_disk
 ok "full disk, reboot: podman fails" prints 'no space' on node1 'podman ps 2>&1; true'
 container node1 monitor CRM_meta_interval=0
