@@ -37,6 +37,10 @@ RECORDS = {results.RESULTS, results.PAGE}
 REPORTS = {"README.md", "NEWS", "doc/reference/performance.md"}
 # These parts of the runner choose a lab's release, DRBD and seed.
 LAB_PLANNERS = {"tests/runner/plan.py", "tests/runner/suites.py"}
+# No lab test reads these directories, apart from its own file and the planners.
+NOT_READ_BY_LAB = tuple(f"tests/{name}/" for name in (
+    "bench", "cli", "doc", "fuzz", "lab/t", "model", "net", "runner", "safeguards", "sim", "unit",
+    "virt"))
 # Tests get no other variable of ours: most would make one test less, or something else, than what
 # is recorded. Nor do they get git's, with which a hook would point them at this repository.
 SETTINGS = ("FERRY_CACHE", "FERRY_WAIT_FACTOR", "FERRY_LAB_KERNEL", "FERRY_LAB_MODULES",
@@ -137,7 +141,7 @@ def outdates(path, test):
         return test == "format" or test.startswith("doc/")
     if not suites.is_lab_test(test):
         return True
-    if path.startswith(("tests/lab/t/", "tests/unit/", "tests/runner/")):
+    if path.startswith(NOT_READ_BY_LAB):
         return TOP / path == suites.source_of(test) or path in LAB_PLANNERS
     return not path.endswith(".md") or is_named_by_lab(path)
 
