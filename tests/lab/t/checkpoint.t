@@ -4,6 +4,7 @@
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin checkpoint
+ssh_up || bail_out "no ssh" # for ferry status: a node that does not answer may have a checkpoint
 
 start_guest() {
 	on node3 "crm resource start vm1" >/dev/null 2>&1; wait_until "vm1 to be up" 240 healthy &&
