@@ -84,6 +84,7 @@ bool gate_needs_limits(const struct gate_device *gate, const struct gate_info *i
  * record must be relocated first, or -EINVAL if the gate is closed and in use.
  *
  * Closing flushes all acknowledged writes to disk, and verifies that the DRBD device is released.
+ * If the flush meets an I/O error, only a gate that nobody has open is closed, with a warning.
  * A closed gate of the wrong size is resized, which fails if it is in use. A wrong block size is
  * corrected if the gate is not in use.
  *

@@ -51,6 +51,25 @@ static int flush_open_gate(const char *path, const struct gate_info *info, struc
 	return flush_device(lower, err);
 }
 
+/*
+ * A flush fails if DRBD has lost its last usable disk. A guest that has the gate open must then not
+ * go on as if its writes were safe. Without one, nothing is gained by keeping the gate open, and a
+ * failed stop would get the node fenced, with all of its other guests.
+ */
+static int flush_before_closing(const char *path, const struct gate_info *info,
+				struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	const int r = flush_open_gate(path, info, &cause);
+
+	if (r == 0)
+		return 0;
+	if (r != -EIO || info->open_count > 0)
+		return error_copy_as(err, -r, &cause);
+	log_warning("%s", cause.text);
+	return 0;
+}
+
 /* Pages that were cached before the gate opened may be stale. */
 static int drop_caches(const char *path, struct ferry_error *err)
 {
@@ -73,7 +92,7 @@ static int swap_in_child(void *arg, void *reply, struct ferry_error *err)
 	int r;
 
 	if (args->goal != GATE_WANT_OPEN && args->old->major != 0) {
-		r = flush_open_gate(path, args->old, err);
+		r = flush_before_closing(path, args->old, err);
 		if (r < 0)
 			return r;
 	}

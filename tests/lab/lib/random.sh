@@ -166,8 +166,16 @@ fault_failed_disk() { fail_volume "$victim"; }
 mend_failed_disk() { run "$victim" "lvchange --refresh $volume"; }
 fault_lost_disk() { fault_failed_disk; }
 
-# DRBD keeps a disk in which it has not met the fault.
-mend_lost_disk() { run "$victim" "lvremove -y $volume" || mend_failed_disk; }
+# DRBD keeps a disk in which it has not met the fault. And while the peer is in standby, the disk of
+# the guest's node has the only copy of its last writes, without which no oracle could hold.
+mend_lost_disk() {
+	if [ "$verb" = standby ] && [ "$victim" != "$home" ] &&
+		[ "$(ledger_node "$guest")" = "$victim" ]; then
+		mend_failed_disk
+	else
+		run "$victim" "lvremove -y $volume" || mend_failed_disk
+	fi
+}
 
 was_killed() { power_logged "$since" "killing $1" 1; }
 
