@@ -6,10 +6,11 @@
 
 . "${FERRY_LAB:?}/lib.sh"
 test_lab last-replica
-{ ssh_up && vg_up && ledger_start node1 vm1; } || bail_out "the ordinary guest does not start"
-must "convert" convert_guest node1 vm1 --network 10.78.0.0/24
+{ ssh_up && vg_up && ledger_start node2 vm1; } || bail_out "the ordinary guest does not start"
+must "convert" convert_guest node2 vm1 --network 10.78.0.0/24
 start=$(now_ms)
 volume=$(on node1 'drbdadm sh-ll-dev vm1/0')
+# The migration also gives the guest the error policy that pauses it at a failed write.
 admin 'crm node standby node2' >/dev/null 2>&1
 must "the peer's replica stops" await_disk_only_on node1
 must "the guest writes without it" ledger_writes vm1
