@@ -99,6 +99,12 @@ static int close_old_record(const struct vm_ctx *vm, struct ferry_error *err)
 		log_warning("%s: cannot recover an earlier outgoing migration: %s", vm->domain,
 			    cause.text);
 	r = migration_file_read(vm->domain, &old, err);
+	/* Whatever a damaged record said, that migration is over now that the guest is back. */
+	if (r == -EINVAL) {
+		log_warning("%s: deleting the damaged record of an earlier migration", vm->domain);
+		call_or_warn(migration_file_remove, vm->domain);
+		return error_ignore(err);
+	}
 	if (r < 0 || (old.phase != MIGRATION_SENT && old.phase != MIGRATION_COMMITTED &&
 		      old.phase != MIGRATION_IN_DOUBT))
 		return r;

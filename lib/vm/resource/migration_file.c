@@ -126,6 +126,13 @@ int migration_file_write(const struct migration_record *record, struct ferry_err
 	return statefile_write(&update_file, record->domain, text, err);
 }
 
+int migration_file_remove(const char *domain, struct ferry_error *err)
+{
+	const int r = statefile_remove(&record_file, domain, err);
+
+	return r < 0 ? r : statefile_remove(&update_file, domain, err);
+}
+
 int migration_lock(const char *domain, struct ferry_deadline deadline, int *ret_fd,
 		   struct ferry_error *err)
 {

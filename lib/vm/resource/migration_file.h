@@ -28,6 +28,9 @@ int migration_file_read(const char *domain, struct migration_record *ret_record,
  */
 int migration_file_write(const struct migration_record *record, struct ferry_error *err);
 
+/* Delete a record that cannot be read. The caller knows that its migration is over. */
+int migration_file_remove(const char *domain, struct ferry_error *err);
+
 /* Take the lock; closing *RET_FD releases it. -EBUSY if a worker still holds it at DEADLINE. */
 int migration_lock(const char *domain, struct ferry_deadline deadline, int *ret_fd,
 		   struct ferry_error *err);

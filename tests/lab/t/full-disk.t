@@ -57,4 +57,10 @@ agent_run "$at" vm stop config=/etc/ferry/vm1.xml gate=r0
 agent_expect "a damaged record does not fail a stop" 0
 agent_run "$at" vm start config=/etc/ferry/vm1.xml gate=r0
 agent_expect "a start names it" 1 '/var/lib/ferry/move/vm1: .*; delete it once'
+ok "damaged record: the guest migrates to that node" migrate_vm "$at"
+must "damaged record: it is deleted" on "$at" 'test ! -e /var/lib/ferry/move/vm1'
+ok "damaged record: the guest migrates away again" migrate_vm "$to"
+none "damaged record: no action has failed" failures
+witness_ticks r0 5
+ok "damaged record: the guest keeps its memory" witness_since r0 "$start"
 test_end
