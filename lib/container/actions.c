@@ -234,6 +234,7 @@ int container_monitor(const struct container_opts *opts, int *ret_code, struct f
 	struct container ct;
 	int r = container_init(&ct, opts, err);
 
+	ct.is_monitoring = true;
 	if (opts->probe)
 		volumes_note_probe(&ct);
 	if (r == 0)

@@ -140,6 +140,7 @@ struct container {
 	struct container_info info; /* set by container_refresh() */
 	struct ferry_deadline deadline; /* of the present step of the action */
 	bool is_stopping; /* the action is a stop, whose failure gets the node fenced */
+	bool is_monitoring; /* the action is a monitor or a probe */
 
 	char uuid[UUID_SIZE]; /* derived from the name */
 	char staging[PATH_MAX], pre_dump_dir[PATH_MAX], dump_dir[PATH_MAX];

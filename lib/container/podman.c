@@ -127,9 +127,14 @@ static bool has_no_process(const struct container *ct)
 	g_autofree char *name = g_regex_escape_string(ct->opts->name, -1);
 	g_autofree char *pattern = g_strdup_printf("^[^ ]*conmon .* -n %s ", name);
 
-	return !container_has_process(ct, ct->state.pid) &&
-	       run(ARGV("pgrep", "--full", pattern), NULL, ct->deadline, &result, NULL) == 0 &&
-	       result.status == 1;
+	if (container_has_process(ct, ct->state.pid) ||
+	    run(ARGV("pgrep", "--full", "--list-full", pattern), NULL, ct->deadline, &result,
+		NULL) < 0)
+		return false;
+	/* The monitor of an exec session can outlive the container by minutes. */
+	return result.status <= 1 &&
+	       !g_regex_match_simple("^(?!.* --exec-process-spec ).", result.out,
+				     G_REGEX_MULTILINE | G_REGEX_RAW, 0);
 }
 
 /*
@@ -145,7 +150,7 @@ static int explain_failed_query(const struct container *ct, const struct ferry_e
 
 	if (!g_regex_match_simple(NO_SPACE_TEXT, cause->text, G_REGEX_RAW, 0) ||
 	    ct->state.meta.state == RUN_META_HELD ||
-	    !(is_known || ct->is_stopping || ct->opts->probe) || !has_no_process(ct))
+	    !(is_known || ct->is_stopping || ct->is_monitoring) || !has_no_process(ct))
 		return error_copy(err, cause);
 	if (!is_known)
 		return 0;

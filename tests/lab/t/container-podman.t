@@ -109,11 +109,19 @@ fill_disk() {
 	on -t 120 node1 'fallocate -l 64G /var/filler; cat /dev/zero >>/var/filler' 2>/dev/null
 }
 addresses_up() { matching "$REDIS_IP" on node1 'ip -all netns exec ip -brief address show up'; }
+# The conmon of such an exec session stays for five minutes, even after the container has exited.
+exec_through_api() {
+	on -t 120 node1 'podman system service --time 0 unix:///run/api.sock >/dev/null 2>&1 &
+		until [ -S /run/api.sock ]; do sleep 0.1; done
+		podman --url unix:///run/api.sock exec redis busybox true; result=$?
+		kill $!; wait; rm -f /run/api.sock; exit $result'
+}
 on node1 'mkdir -p /srv/volume'
 use_podman "$net -v /srv/volume:/volume"
 for state in running crashed; do
 	does "full disk, $state: start" node1 start
 	ok "full disk, $state: it has its address" prints . addresses_up
+	must "full disk, $state: an exec through podman's API" exec_through_api
 	fill_disk
 	container node1 monitor 'monitor_cmd=busybox true'
 	agent_expect "full disk, $state: degraded" 190 'disk is full'
@@ -126,6 +134,10 @@ for state in running crashed; do
 	fill_disk
 	container node1 monitor CRM_meta_interval=0
 	agent_expect "full disk, $state: a probe" 7
+	container node1 monitor
+	agent_expect "full disk, $state: a monitor for the role Stopped" 7
+	ok "full disk, $state: the exec session's conmon is still there" \
+		on node1 'pgrep -f "^[^ ]*conmon .* --exec-process-spec "'
 	does "full disk, $state: another stop" node1 stop CRM_meta_timeout=120000
 	on node1 'rm /var/filler'
 done
