@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <getopt.h>
 #include <glib.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +15,7 @@
 
 #include "helpers/common/describe.h"
 #include "helpers/common/watchdog.h"
+#include "lib/cluster/history.h"
 #include "lib/util/cluster_shell.h"
 #include "lib/util/exit_reason.h"
 #include "lib/util/ids.h"
@@ -445,6 +447,19 @@ static int run_verb(struct cli *cli, struct ferry_error *err)
 
 /* Invocation by the resource agent */
 
+/* Whether this is a recurring monitor from which Pacemaker has recorded no result yet. */
+static bool is_pending_monitor(const struct cli *cli)
+{
+	const char *node = getenv("OCF_RESKEY_CRM_meta_on_node");
+	const char *interval = getenv("OCF_RESKEY_CRM_meta_interval");
+	guint64 ms;
+
+	return cli_verb_is(cli, "monitor") && node && interval &&
+	       g_ascii_string_to_unsigned(interval, 10, 1, UINT_MAX, &ms, NULL) &&
+	       history_monitor_is_pending(getenv("OCF_RESOURCE_INSTANCE"), node, (unsigned int)ms,
+					  cli->deadline);
+}
+
 /* Replace exit codes from which Pacemaker would draw the wrong conclusion (see tests/sim). */
 static int agent_exit_code(const struct cli *cli, int code, struct ferry_error *err)
 {
@@ -454,6 +469,13 @@ static int agent_exit_code(const struct cli *cli, int code, struct ferry_error *
 	 */
 	if (cli_verb_is(cli, "monitor") && code == OCF_ERR_CONFIGURED)
 		return OCF_ERR_ARGS;
+
+	/* A monitor whose first result is degraded would stay pending. The next one reports it. */
+	if (ocf_is_degraded(code) && is_pending_monitor(cli)) {
+		log_warning("%s", err->text);
+		error_clear(err);
+		return code == OCF_DEGRADED ? OCF_SUCCESS : OCF_RUNNING_PROMOTED;
+	}
 
 	/*
 	 * With these codes, Pacemaker would ban the source node, and promote the disk elsewhere

@@ -82,6 +82,9 @@
 	"[starts-with(substring-after(substring-after(@transition-key,':'),':'),'0:')]" \
 	"[../lrm_rsc_op[@operation='demote'][@rc-code='0']/@call-id>@call-id]"
 
+#define PENDING_MONITOR_XPATH \
+	RESOURCE_XPATH "/lrm_rsc_op[@operation='monitor'][@interval=%u][@call-id=-1]"
+
 static const struct statefile lock_file = { STATEFILE_LOCK, "", NULL };
 static const struct statefile history_file = { STATEFILE_RUN "/history", "", name_valid };
 /* A probe has found the guest running on this node. The mtime is that of the last check. */
@@ -345,6 +348,18 @@ void history_monitor_unpromoted(const char *instance, const char *node,
 		r = call_or_warn(pacemaker_remove_history, xpath, deadline);
 	if (r == 0)
 		statefile_write(&unpromoted_file, instance, "", NULL);
+}
+
+bool history_monitor_is_pending(const char *instance, const char *node, unsigned int interval_ms,
+				struct ferry_deadline deadline)
+{
+	g_autofree char *xpath = NULL;
+
+	if (!instance || !name_valid(instance) || !name_valid(node))
+		return false;
+	deadline = deadline_min(deadline_half(deadline), PRUNE_TIMEOUT_MS);
+	xpath = g_strdup_printf(PENDING_MONITOR_XPATH, node, instance, interval_ms);
+	return cluster_cib_has(xpath, deadline, NULL) > 0;
 }
 
 /* The controller remembers a probe's second entry, and writes it again after each DC election. */

@@ -107,8 +107,8 @@ admin 'crm resource cleanup vm1' >/dev/null 2>&1 && wait_cluster_idle
 
 locate
 since=$(now_ms)
-# Pacemaker 3.0 lists a monitor as pending for as long as it has only returned "degraded".
-admin 'crm_resource -r vm1 -p migration_downtime -v soon' >/dev/null && wait_dc_idle 120
+admin 'crm_resource -r vm1 -p migration_downtime -v soon' >/dev/null
+ok "the cluster settles although the guest is degraded" wait_cluster_idle 120
 admin "crm resource move vm1 $to" >/dev/null 2>&1
 wait_until "the failure to be settled" 120 traced "$since" "$at ferry settle settled" "$at"
 admin 'crm_resource -r vm1 -d migration_downtime' >/dev/null

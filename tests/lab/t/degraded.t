@@ -21,6 +21,7 @@ reported() {
 	degraded_actions | grep "op_key=\"$1[^\"]*\"" | grep "node=\"$2\"" |
 		grep "exitcode=\"$3\"" | grep -q "$4"
 }
+pending_actions() { matching -o 'operation_key="[^"]*".* call-id="-1"' admin 'cibadmin -Q'; }
 fail_counts() {
 	matching -o 'fail-count="[^"]*"' \
 		on node3 "crm_mon -1 --output-as=xml --include=none,failcounts"
@@ -65,6 +66,8 @@ wait_cluster_idle 120
 ok "the target's monitor reports the paused guest too" \
 	wait_until "the degraded result" 60 reported vm1_monitor_ "$peer" 190 \
 	'paused by its user'
+ok "that monitor does not stay pending" \
+	wait_until "its result" 60 prints_nothing pending_actions
 is "the guest is still paused after the migration" \
 	"$(on "$peer" 'virsh domstate vm1' | head -n 1)" paused
 on "$peer" 'virsh -q resume vm1'
