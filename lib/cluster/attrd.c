@@ -46,26 +46,32 @@ int attrd_get_flag(const char *name, struct ferry_deadline deadline, struct ferr
 	return r < 0 ? r : g_hash_table_size(values) > 0;
 }
 
-static int set_for_members(const char *name, GHashTable *holders, struct ferry_deadline deadline,
+/*
+ * This includes the members that seem to have the flag. If it was set before a node's attrd ran,
+ * that attrd discards it as it joins, and in Pacemaker 3.0 the others go on listing it.
+ */
+static int set_for_members(const char *name, struct ferry_deadline deadline,
 			   struct ferry_error *err)
 {
 	struct cluster_membership members;
 	int r = pacemaker_list_members(deadline, &members, err);
 
 	for (unsigned int i = 0; r == 0 && i < members.nnodes; i++)
-		if (!g_hash_table_contains(holders, members.nodes[i]))
-			r = RUN(deadline, NULL, err, "attrd_updater", "--private", "--name", name,
-				"--node", members.nodes[i], "--update", "1");
+		r = RUN(deadline, NULL, err, "attrd_updater", "--private", "--name", name, "--node",
+			members.nodes[i], "--update", "1");
 	return r;
 }
 
-static int clear_for_holders(const char *name, GHashTable *holders, struct ferry_deadline deadline,
+static int clear_for_holders(const char *name, struct ferry_deadline deadline,
 			     struct ferry_error *err)
 {
+	g_autoptr(GHashTable) holders = NULL;
 	GHashTableIter iter;
 	void *node;
-	int r = 0;
+	int r = attrd_query(name, deadline, &holders, err);
 
+	if (r < 0)
+		return r;
 	g_hash_table_iter_init(&iter, holders);
 	while (r == 0 && g_hash_table_iter_next(&iter, &node, NULL))
 		r = RUN(deadline, NULL, err, "attrd_updater", "--private", "--name", name, "--node",
@@ -76,15 +82,8 @@ static int clear_for_holders(const char *name, GHashTable *holders, struct ferry
 int attrd_set_flag(const char *name, bool set, struct ferry_deadline deadline,
 		   struct ferry_error *err)
 {
-	g_autoptr(GHashTable) holders = NULL;
-	int r = attrd_query(name, deadline, &holders, err);
+	int r = set ? set_for_members(name, deadline, err) : clear_for_holders(name, deadline, err);
 
-	if (r < 0)
-		return r;
-	if (set)
-		r = set_for_members(name, holders, deadline, err);
-	else
-		r = clear_for_holders(name, holders, deadline, err);
 	if (r < 0)
 		return r;
 	/* An update takes effect when corosync has delivered it, and 2.1.5 has no --wait. */

@@ -161,11 +161,17 @@ shared_mount "$at"
 alive=$NODES
 adds "its return, in standby"
 flag=ferry-alerted-$(printf %s admin@example.com | sha256sum | cut -c1-12)-disk-vm1
-ok "it would remember the loss alone" prints 'value="1"' on "$at" "attrd_updater -Q -n $flag -N $at"
+# has_flag NODE ASKED: the node ASKED says that NODE has the flag
+has_flag() { prints 'value="1"' on "$2" "attrd_updater -Q -n $flag -N $1"; }
+ok "it would remember the loss alone" has_flag "$at" "$at"
 admin_on "$at"
 ok "the sender shuts down" stop_pacemaker "$sender"
+# Its corosync still runs, so an alert gives it the flag, which its new attrd will not accept.
+admin 'attrd_updater --refresh'
+must "the others think that it remembers" wait_until "that" 60 has_flag "$sender" "$at"
 rejoin "$sender"
 adds "its restart"
+ok "the sender would remember the loss alone too" has_flag "$sender" "$sender"
 none "the agent keeps nothing in the CIB" matching ferry-alerted admin 'cibadmin -Q'
 admin "crm node online $at" >/dev/null 2>&1
 adds "the end of the standby" redundancy-restored
