@@ -447,8 +447,8 @@ static int run_verb(struct cli *cli, struct ferry_error *err)
 
 /* Invocation by the resource agent */
 
-/* Whether this is a recurring monitor from which Pacemaker has recorded no result yet. */
-static bool is_pending_monitor(const struct cli *cli)
+/* Whether this is a recurring monitor that stays pending until it has returned CODE. */
+static bool is_awaited(const struct cli *cli, int code)
 {
 	const char *node = getenv("OCF_RESKEY_CRM_meta_on_node");
 	const char *interval = getenv("OCF_RESKEY_CRM_meta_interval");
@@ -456,13 +456,15 @@ static bool is_pending_monitor(const struct cli *cli)
 
 	return cli_verb_is(cli, "monitor") && node && interval &&
 	       g_ascii_string_to_unsigned(interval, 10, 1, UINT_MAX, &ms, NULL) &&
-	       history_monitor_is_pending(getenv("OCF_RESOURCE_INSTANCE"), node, (unsigned int)ms,
-					  cli->deadline);
+	       history_monitor_awaits(getenv("OCF_RESOURCE_INSTANCE"), node, (unsigned int)ms, code,
+				      cli->deadline);
 }
 
 /* Replace exit codes from which Pacemaker would draw the wrong conclusion (see tests/sim). */
 static int agent_exit_code(const struct cli *cli, int code, struct ferry_error *err)
 {
+	const int healthy = code == OCF_DEGRADED_PROMOTED ? OCF_RUNNING_PROMOTED : OCF_SUCCESS;
+
 	/*
 	 * After a probe, Pacemaker takes OCF_ERR_CONFIGURED for "active, so stop it". OCF_ERR_ARGS
 	 * only bans the resource from the node.
@@ -471,10 +473,10 @@ static int agent_exit_code(const struct cli *cli, int code, struct ferry_error *
 		return OCF_ERR_ARGS;
 
 	/* A monitor whose first result is degraded would stay pending. The next one reports it. */
-	if (ocf_is_degraded(code) && is_pending_monitor(cli)) {
+	if (ocf_is_degraded(code) && is_awaited(cli, healthy)) {
 		log_warning("%s", err->text);
 		error_clear(err);
-		return code == OCF_DEGRADED ? OCF_SUCCESS : OCF_RUNNING_PROMOTED;
+		return healthy;
 	}
 
 	/*

@@ -76,14 +76,18 @@
 	RESOURCE_XPATH "/lrm_rsc_op[@operation='migrate_to']" \
 		       "[not(../lrm_rsc_op[@operation='stop'][@rc-code='0']/@call-id>@call-id)]"
 
+#define EXPECTED_CODE \
+	"substring-before(substring-after(substring-after(@transition-key,':'),':'),':')"
+
 /* The failure of a recurring monitor that expected OCF_SUCCESS, and a later demote. */
 #define OLD_FAILURE \
 	"lrm_rsc_op[@id=concat(../@id,'_last_failure_0')][@interval>0]" \
-	"[starts-with(substring-after(substring-after(@transition-key,':'),':'),'0:')]" \
+	"[" EXPECTED_CODE "=0]" \
 	"[../lrm_rsc_op[@operation='demote'][@rc-code='0']/@call-id>@call-id]"
 
 #define PENDING_MONITOR_XPATH \
-	RESOURCE_XPATH "/lrm_rsc_op[@operation='monitor'][@interval=%u][@call-id=-1]"
+	RESOURCE_XPATH "/lrm_rsc_op[@operation='monitor'][@interval=%u][@call-id=-1]" \
+		       "[" EXPECTED_CODE "=%d]"
 
 static const struct statefile lock_file = { STATEFILE_LOCK, "", NULL };
 static const struct statefile history_file = { STATEFILE_RUN "/history", "", name_valid };
@@ -350,15 +354,15 @@ void history_monitor_unpromoted(const char *instance, const char *node,
 		statefile_write(&unpromoted_file, instance, "", NULL);
 }
 
-bool history_monitor_is_pending(const char *instance, const char *node, unsigned int interval_ms,
-				struct ferry_deadline deadline)
+bool history_monitor_awaits(const char *instance, const char *node, unsigned int interval_ms,
+			    int code, struct ferry_deadline deadline)
 {
 	g_autofree char *xpath = NULL;
 
 	if (!instance || !name_valid(instance) || !name_valid(node))
 		return false;
 	deadline = deadline_min(deadline_half(deadline), PRUNE_TIMEOUT_MS);
-	xpath = g_strdup_printf(PENDING_MONITOR_XPATH, node, instance, interval_ms);
+	xpath = g_strdup_printf(PENDING_MONITOR_XPATH, node, instance, interval_ms, code);
 	return cluster_cib_has(xpath, deadline, NULL) > 0;
 }
 

@@ -70,15 +70,15 @@ void history_monitor_unpromoted(const char *instance, const char *node,
 void history_demote(const char *instance);
 
 /*
- * Whether the CIB still awaits the first result of the monitor that recurs on NODE every
- * INTERVAL_MS. False if the CIB does not answer.
+ * Whether the monitor that recurs on NODE every INTERVAL_MS is pending in the CIB, and expects the
+ * OCF code CODE. False if the CIB does not answer.
  *
  * Only the expected exit code replaces the entry of a pending monitor. A degraded result is
  * recorded beside it, as a failure (pcmk__create_history_xml()). Newer versions of
  * "crm_resource --wait", which crmsh and pcs use, wait for as long as such an entry exists.
  */
-bool history_monitor_is_pending(const char *instance, const char *node, unsigned int interval_ms,
-				struct ferry_deadline deadline);
+bool history_monitor_awaits(const char *instance, const char *node, unsigned int interval_ms,
+			    int code, struct ferry_deadline deadline);
 
 /*
  * For the stop of an active guest. If the source's controller has restarted during migrate_to,
