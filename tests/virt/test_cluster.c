@@ -356,6 +356,24 @@ static void test_old_arrival_is_deleted_before_a_migration(void **state)
 	assert_true(CIB_HAS("//lrm_rsc_op[@id='to5']"));
 }
 
+/* A monitor that is pending for the other role must not have its degraded result withheld. */
+static void test_pending_monitor(void **state)
+{
+	(void)state;
+	add_to_cib("status", "<node_state id='pending' uname='pending'><lrm_resource id='disk'>"
+			     "<lrm_rsc_op id='promoted' operation='monitor' interval='5000' "
+			     "call-id='-1' transition-key='3:9:8:dc'/>"
+			     "<lrm_rsc_op id='unpromoted' operation='monitor' interval='20000' "
+			     "call-id='4' transition-key='2:8:0:dc'/>"
+			     "</lrm_resource></node_state>");
+	assert_true(history_monitor_awaits("disk", "pending", 5000, 8, DEADLINE));
+	assert_false(history_monitor_awaits("disk", "pending", 5000, 0, DEADLINE));
+	assert_false(history_monitor_awaits("disk", "pending", 20000, 0, DEADLINE));
+	assert_false(history_monitor_awaits("disk", "pending", 20000, 8, DEADLINE));
+	assert_false(history_monitor_awaits("disk", "node1", 5000, 8, DEADLINE));
+	assert_false(history_monitor_awaits("other", "pending", 5000, 8, DEADLINE));
+}
+
 /*
  * INSTANCE's migration has failed in second 50, in OPERATION on NODE, and it has been started there
  * since. On the other node, which Pacemaker could not probe, LATEST are the attributes of its stop.
@@ -670,6 +688,7 @@ int main(void)
 		cmocka_unit_test(test_wanted_follows_rules_and_defaults),
 		cmocka_unit_test(test_controller_online),
 		cmocka_unit_test(test_old_arrival_is_deleted_before_a_migration),
+		cmocka_unit_test(test_pending_monitor),
 		cmocka_unit_test(test_failed_migration_stays_until_it_is_superseded),
 		cmocka_unit_test(test_clock_of_the_target_is_ahead),
 		cmocka_unit_test(test_release_keeps_other_attributes),
