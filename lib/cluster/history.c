@@ -336,6 +336,12 @@ void history_demote(const char *instance)
 		statefile_remove(&unpromoted_file, instance, NULL);
 }
 
+/* The part of a monitor's DEADLINE that it may spend on the history. */
+static struct ferry_deadline monitor_share(struct ferry_deadline deadline)
+{
+	return deadline_min(deadline_half(deadline), PRUNE_TIMEOUT_MS);
+}
+
 void history_monitor_unpromoted(const char *instance, const char *node,
 				struct ferry_deadline deadline)
 {
@@ -345,7 +351,7 @@ void history_monitor_unpromoted(const char *instance, const char *node,
 	if (!instance || !name_valid(instance) || !name_valid(node) ||
 	    statefile_is_recent(&unpromoted_file, instance, RECHECK_S))
 		return;
-	deadline = deadline_min(deadline_half(deadline), PRUNE_TIMEOUT_MS);
+	deadline = monitor_share(deadline);
 	xpath = g_strdup_printf(RESOURCE_XPATH "/" OLD_FAILURE, node, instance);
 	r = cluster_cib_has(xpath, deadline, NULL);
 	if (r > 0)
@@ -361,7 +367,7 @@ bool history_monitor_awaits(const char *instance, const char *node, unsigned int
 
 	if (!instance || !name_valid(instance) || !name_valid(node))
 		return false;
-	deadline = deadline_min(deadline_half(deadline), PRUNE_TIMEOUT_MS);
+	deadline = monitor_share(deadline);
 	xpath = g_strdup_printf(PENDING_MONITOR_XPATH, node, instance, interval_ms, code);
 	return cluster_cib_has(xpath, deadline, NULL) > 0;
 }
@@ -389,7 +395,7 @@ void history_monitor(const char *instance, bool probe, struct ferry_deadline dea
 		statefile_write(&probed_file, instance, "", NULL);
 		return;
 	}
-	deadline = deadline_min(deadline_half(deadline), PRUNE_TIMEOUT_MS);
+	deadline = monitor_share(deadline);
 	if (history == HISTORY_CLEAN && has_probe_returned(instance, deadline)) {
 		history = HISTORY_DUE;
 		history_set(instance, history);
