@@ -244,24 +244,48 @@ int drbd_restore_quorum(const char *resource, struct ferry_deadline deadline,
 	return set_quorum(resource, conf.quorum, deadline, err);
 }
 
+int drbd_set_fencing(const char *resource, const char *policy, struct ferry_deadline deadline,
+		     struct ferry_error *err)
+{
+	g_autofree char *option = g_strconcat("--fencing=", policy, NULL);
+	struct drbd_state state;
+	int r;
+
+	if (drbd_module_major() >= 9)
+		return set_options(resource, "net-options", option, NULL, deadline, err);
+	r = drbd_get_state(resource, deadline, &state, err);
+	if (r < 0)
+		return r;
+	drbd_for_each_volume (volume, &state) {
+		g_autofree char *name = g_strdup_printf("%s/%d", resource, volume->volume);
+		char path[DRBD_SNAPSHOT_PATH_SIZE];
+
+		if (volume->disk == DRBD_DISKLESS)
+			continue;
+		r = RUN(deadline, NULL, err, "drbdadm", "--config-file",
+			drbd_snapshot_path(resource, path), "disk-options", name, option);
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
 int drbd_restore_safety(const char *resource, struct ferry_deadline deadline,
 			struct ferry_error *err)
 {
-	const char *fencing_command = drbd_module_major() >= 9 ? "net-options" : "disk-options";
-	g_autofree char *settings = NULL, *policy = NULL;
+	g_autofree char *settings = NULL;
 	struct drbd_conf conf;
 	int r;
 
 	if (drbd_snapshot_read(resource, &conf) < 0)
 		return 0;
-	policy = g_strconcat("--fencing=", conf.fencing, NULL);
 	r = drbd_show(resource, deadline, &settings, err);
 	/* Set the protocol first, because DRBD refuses resource-and-stonith with protocol A. */
 	if (r == 0 && conf.protocol == 'C' && has_setting(settings, "protocol", "A|B"))
 		r = set_options(resource, "net-options", "--protocol=C", NULL, deadline, err);
 	if (r == 0 && strcmp(conf.fencing, "dont-care") != 0 &&
 	    has_setting(settings, "fencing", WEAK_FENCING)) {
-		r = set_options(resource, fencing_command, policy, NULL, deadline, err);
+		r = drbd_set_fencing(resource, conf.fencing, deadline, err);
 		if (r == 0)
 			r = record_fencing(resource, deadline, err);
 	}

@@ -232,6 +232,13 @@ int drbd_begin_generation(const struct drbd_state *state, struct ferry_deadline 
 			  struct ferry_error *err);
 
 /*
+ * Set the kernel's fencing policy to POLICY, a value of that option in drbd.conf(5). With DRBD 8.4
+ * it belongs to each attached disk, so a volume that is Diskless has none, and is skipped.
+ */
+int drbd_set_fencing(const char *resource, const char *policy, struct ferry_deadline deadline,
+		     struct ferry_error *err);
+
+/*
  * Set the fencing policy, the protocol and auto-promote as in the snapshot (files.h), if the kernel
  * has weaker ones. A file may have been corrected without "drbdadm adjust".
  */
