@@ -374,7 +374,7 @@ tests_unit_admin_convert_test_faults_LDFLAGS = $(call wrap, \
 	guest_register hypervisor_has image_create image_delete init_owner io_make_dirs \
 	io_set_aside io_sync local_domain_clear local_domain_load lvm_report node_call \
 	owner_disk_read owner_disk_update removal_run resources_await_idle \
-	resources_await_probes resources_disable resources_hold resources_manage \
+	resources_await_idle_with resources_disable resources_hold resources_manage \
 	resources_read_configuration resources_release \
 	run_checked statefile_exists statefile_read statefile_read_json statefile_remove \
 	statefile_write statefile_write_json symlink virt_block_copy virt_block_end \

@@ -36,18 +36,8 @@ int resources_merge(xmlDoc *doc, struct ferry_deadline deadline, struct ferry_er
 	return pacemaker_merge((const char *)xmlDocGetRootElement(doc)->name, xml, deadline, err);
 }
 
-static bool has_attribute(const char *name, struct ferry_deadline deadline)
-{
-	char node[NAME_SIZE], value[32];
-
-	return pacemaker_local_node(deadline, node, NULL) == 0 &&
-	       cluster_node_attribute(node, name, deadline, value, sizeof value, NULL) == 0 &&
-	       value[0];
-}
-
-/* Wait for an idle cluster, in which this node has ATTRIBUTE unless that is NULL. */
-static int await_idle(const char *attribute, struct ferry_deadline deadline,
-		      struct ferry_error *err)
+int resources_await_idle_with(resources_condition *condition, const void *arg,
+			      struct ferry_deadline deadline, struct ferry_error *err)
 {
 	/* Two polls in a row are needed, as the DC may not have seen a change at the first. */
 	int idle_polls = 0;
@@ -61,7 +51,7 @@ static int await_idle(const char *attribute, struct ferry_deadline deadline,
 			return error_fail(err, ETIMEDOUT, "%s; see crm_mon",
 					  silent ? "the cluster's DC does not answer"
 						 : "the cluster has not finished its actions");
-		if (!attribute || has_attribute(attribute, deadline))
+		if (!condition || condition(arg, deadline))
 			idle = pacemaker_is_idle(deadline, NULL);
 		/* The last query may only have been cut short. */
 		if (!deadline_passed(deadline))
@@ -73,7 +63,7 @@ static int await_idle(const char *attribute, struct ferry_deadline deadline,
 
 int resources_await_idle(struct ferry_deadline deadline, struct ferry_error *err)
 {
-	return await_idle(NULL, deadline, err);
+	return resources_await_idle_with(NULL, NULL, deadline, err);
 }
 
 int resources_refresh(const char *id, bool only_failures, struct ferry_deadline deadline,
@@ -97,11 +87,13 @@ int resources_force(const char *action, const char *id, const char *node, uint64
 		   "--timeout", timeout, on_node, "--force");
 }
 
-int resources_await_probes(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
+bool resources_have_score(const char *id, const char *node, struct ferry_deadline deadline)
 {
 	g_autofree char *score = g_strconcat(CIB_PROMOTION_PREFIX "disk-", id, NULL);
+	char value[32];
 
-	return await_idle(score, deadline, err);
+	return cluster_node_attribute(node, score, deadline, value, sizeof value, NULL) == 0 &&
+	       value[0];
 }
 
 static void add_pair(xmlNode *set, const char *name, const char *value)
@@ -170,7 +162,7 @@ static int delete_meta(const struct removal *resources, const char *child,
 	if (r < 0)
 		return r;
 	trace_event("managed", "%s", resources->vm);
-	return await_idle(NULL, deadline, err);
+	return resources_await_idle(deadline, err);
 }
 
 #define IS_HOLD "@id=concat(../@id, '" CIB_HOLD_SUFFIX "')"

@@ -26,11 +26,13 @@ int resources_refresh(const char *id, bool only_failures, struct ferry_deadline 
 int resources_force(const char *action, const char *id, const char *node, uint64_t timeout_s,
 		    struct ferry_error *err);
 
-/*
- * Wait until Pacemaker has probed the new single-primary resources of the guest ID, and has this
- * node's promotion score. If they were managed any earlier, it could demote the disk.
- */
-int resources_await_probes(const char *id, struct ferry_deadline deadline, struct ferry_error *err);
+/* As resources_await_idle(), but CONDITION must hold too. It is called with ARG at each poll. */
+typedef bool resources_condition(const void *arg, struct ferry_deadline deadline);
+int resources_await_idle_with(resources_condition *condition, const void *arg,
+			      struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Whether NODE is known to have a promotion score for the single-primary disk of the guest ID. */
+bool resources_have_score(const char *id, const char *node, struct ferry_deadline deadline);
 
 /*
  * A hold keeps Pacemaker from acting on a resource while a command works on it. It is a set of

@@ -256,7 +256,16 @@ int init_owner(const struct conversion *conv, struct ferry_deadline deadline,
 int load_drbd_state(const struct conversion *conv, struct ferry_deadline deadline,
 		    struct drbd_state *ret_state, struct ferry_error *err);
 
-/* Bring the resource up on this node, promote it, and open its gate. */
+/*
+ * If a disk of this node has failed, returns a connected peer whose replica is UpToDate. Otherwise,
+ * or if there is none, returns NULL.
+ */
+const char *find_serving_peer(const struct conversion *conv, const struct drbd_state *state);
+
+/*
+ * Bring the resource up on this node, promote it, and open its gate. Fails if a local disk has
+ * failed while the guest still has its originals.
+ */
 int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
 		struct ferry_error *err);
 
@@ -264,6 +273,9 @@ int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
 int forget_replica(const struct conversion *conv, const struct convert_opts *opts,
 		   struct ferry_error *err);
 
-/* Wait until the peer is connected and, unless OPTS->no_wait, up to date. */
+/*
+ * Wait until the peer is connected and, unless OPTS->no_wait, up to date. A local disk may have
+ * failed by then: the peer has all data, and the cluster can recover the guest.
+ */
 int await_replica(const struct conversion *conv, const struct convert_opts *opts,
 		  struct ferry_error *err);

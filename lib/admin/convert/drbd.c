@@ -16,6 +16,7 @@
 
 #define ACTION_TIMEOUT_MS 120000
 #define CONNECT_TIMEOUT_MS 60000
+#define STATE_TIMEOUT_MS 10000
 #define POLL_MS 1000
 
 /* OPTION may be NULL. */
@@ -160,10 +161,50 @@ static int consult_peers(const struct conversion *conv, struct ferry_deadline de
 
 	if (r == 0)
 		r = await_connection(conv, deadline, &state, err);
+	if (r == 0)
+		return 0;
+	/* Force would make a volume that has been replaced pass for the guest's data. */
+	if (drbd_get_state(conv->resource, deadline_in(STATE_TIMEOUT_MS), &state, NULL) < 0)
+		return r;
+	drbd_for_each_volume (volume, &state)
+		if (volume->disk == DRBD_INCONSISTENT || volume->disk == DRBD_DISKLESS)
+			return error_wrap(err, r, "only a peer has the guest's data");
 	return error_wrap(err, r,
-			  "a peer may have newer data (if it is lost for good: drbdadm primary "
-			  "--force %s, then --abort)",
+			  "a peer may have newer data (if that node is lost for good: drbdadm "
+			  "primary --force %s, then --abort)",
 			  conv->resource);
+}
+
+static bool has_failed_disk(const struct drbd_state *state)
+{
+	drbd_for_each_volume (volume, state)
+		if (volume->disk == DRBD_DISKLESS)
+			return true;
+	return false;
+}
+
+const char *find_serving_peer(const struct conversion *conv, const struct drbd_state *state)
+{
+	if (!has_failed_disk(state))
+		return NULL;
+	drbd_for_each_peer (peer, state) {
+		bool is_current = peer_is_connected(state, peer);
+
+		drbd_for_each_volume (volume, peer)
+			is_current &= volume->disk == DRBD_UPTODATE;
+		if (is_current)
+			return conv->peers[index_of_peer(peer)];
+	}
+	return NULL;
+}
+
+static int report_failed_disk(const struct conversion *conv, const char *node,
+			      struct ferry_error *err)
+{
+	return error_fail(err, EIO,
+			  "the disk of %s has failed on %s; repair it, and run there: drbdadm "
+			  "attach %s",
+			  conv->resource, node, conv->resource);
 }
 
 /*
@@ -175,9 +216,8 @@ static int promote_new(const struct conversion *conv, bool is_primary,
 		       const struct convert_opts *opts, struct ferry_deadline deadline,
 		       struct ferry_error *err)
 {
-	const char *section = drbd_module_major() >= 9 ? "net-options" : "disk-options";
 	const bool is_empty = conv->step == CONVERT_PREPARE;
-	int r = drbdadm(section, "--fencing=dont-care", conv->resource, deadline, err);
+	int r = drbd_set_fencing(conv->resource, "dont-care", deadline, err);
 
 	if (r < 0)
 		return r;
@@ -209,6 +249,11 @@ int load_drbd_state(const struct conversion *conv, struct ferry_deadline deadlin
 	return drbd_get_state(conv->resource, deadline, ret_state, err);
 }
 
+static bool guest_uses_drbd(const struct conversion *conv)
+{
+	return conversion_switched(conv) > 0 || conv->configured || conv->to_plain;
+}
+
 int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
 		struct ferry_error *err)
 {
@@ -221,15 +266,17 @@ int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
 
 	if (r < 0)
 		return r;
-	if (state.role != DRBD_PRIMARY) {
+	if (state.role != DRBD_PRIMARY)
 		r = drbd_agent_start(&disk, err);
-		if (r < 0)
-			return r;
-	}
-	if (conv->instance[0])
-		r = drbd_agent_promote(&disk, err);
-	else
+	else if (has_failed_disk(&state) && !guest_uses_drbd(conv))
+		r = report_failed_disk(conv, conv->node, err);
+	if (r < 0)
+		return r;
+	/* The agent promotes no failed disk, but a Primary that has one reads from its peers. */
+	if (!conv->instance[0])
 		r = promote_new(conv, state.role == DRBD_PRIMARY, opts, disk.deadline, err);
+	else if (state.role != DRBD_PRIMARY || !find_serving_peer(conv, &state))
+		r = drbd_agent_promote(&disk, err);
 	if (r < 0)
 		return r;
 	if (!replica_is_gated(&conv->replica))
@@ -283,9 +330,6 @@ static uint64_t get_out_of_sync(const char *resource, struct ferry_deadline dead
 /* The node whose disk DRBD has detached, or NULL. */
 static const char *find_failed_disk(const struct conversion *conv, const struct drbd_state *state)
 {
-	drbd_for_each_volume (volume, state)
-		if (volume->disk == DRBD_DISKLESS)
-			return conv->node;
 	drbd_for_each_peer (peer, state) {
 		const unsigned int index = index_of_peer(peer);
 
@@ -293,12 +337,12 @@ static const char *find_failed_disk(const struct conversion *conv, const struct 
 			if (volume->disk == DRBD_DISKLESS && conversion_peer_has_disk(conv, index))
 				return conv->peers[index];
 	}
-	return NULL;
+	return has_failed_disk(state) ? conv->node : NULL;
 }
 
 static bool sync_has_ended(const struct drbd_state *state, void *arg)
 {
-	return !drbd_all_peers_connected(state) || drbd_fully_redundant(state);
+	return !drbd_all_peers_connected(state) || drbd_peers_current(state, NULL, 0);
 }
 
 int await_replica(const struct conversion *conv, const struct convert_opts *opts,
@@ -320,15 +364,14 @@ int await_replica(const struct conversion *conv, const struct convert_opts *opts
 	if (r < 0)
 		return r;
 	trace_event("sync-begin", "%s", conv->resource);
-	while (!opts->no_wait && !drbd_fully_redundant(&state)) {
+	while (!drbd_peers_current(&state, NULL, 0)) {
 		const uint64_t left = get_out_of_sync(conv->resource, opts->deadline);
 		const char *failed = find_failed_disk(conv, &state);
 
 		if (failed)
-			return error_fail(err, EIO,
-					  "the disk of %s has failed on %s; repair it, and run "
-					  "there: drbdadm attach %s",
-					  conv->resource, failed, conv->resource);
+			return report_failed_disk(conv, failed, err);
+		if (opts->no_wait)
+			break;
 		if (sync_has_ended(&state, NULL) || deadline_passed(opts->deadline))
 			return error_fail(err, ENOTCONN,
 					  "DRBD has not finished synchronizing with %s", peers);
@@ -348,7 +391,7 @@ int create_on_peers(const struct conversion *conv, struct ferry_deadline deadlin
 		    struct ferry_error *err)
 {
 	json_auto struct json_object *replica = replica_to_json(&conv->replica);
-	const bool in_use = conversion_switched(conv) > 0 || conv->configured || conv->to_plain;
+	const bool in_use = guest_uses_drbd(conv);
 	struct drbd_state state;
 	int r = 0;
 

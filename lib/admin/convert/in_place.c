@@ -256,7 +256,7 @@ static int check_up_to_date(const struct conversion *conv, struct ferry_error *e
 		if (i >= state.nvolumes || state.volumes[i].disk != DRBD_UPTODATE)
 			return error_fail(err, EIO,
 					  "volume %u of %s is not UpToDate on this node; repair "
-					  "that first",
+					  "that first, or finish the conversion",
 					  i, conv->resource);
 	return 0;
 }
@@ -367,6 +367,18 @@ static int guard_growth(struct conversion *conv, bool has_grown, struct ferry_er
 			  conv->domain);
 }
 
+/* Whether the guest is on DRBD, and that goes on without volume I, which may be lost. */
+static bool is_detached(const struct conversion *conv, unsigned int i,
+			struct ferry_deadline deadline)
+{
+	struct drbd_state state;
+
+	return conv->step == CONVERT_FINISH &&
+	       drbd_get_state(conv->resource, deadline, &state, NULL) == 0 &&
+	       state.role == DRBD_PRIMARY && i < state.nvolumes &&
+	       state.volumes[i].disk == DRBD_DISKLESS;
+}
+
 /*
  * Make the volume fit to be a backing device, but leave it its name: the guest can still be booted,
  * and QEMU opens it again to save the guest.
@@ -383,7 +395,7 @@ static int prepare_volume(struct conversion *conv, unsigned int i, struct ferry_
 	if (r != 0)
 		return MIN(r, 0);
 	r = find_by_name(names.old, deadline, &volume, err);
-	if (r < 0)
+	if (r < 0 || (r == 0 && is_detached(conv, i, deadline)))
 		return r;
 	/* DRBD would hide the end of the guest's data, and the owner record overwrite it. */
 	if (r == 0 || volume.bytes < conv->disks[i].bytes || volume.bytes >= needed + volume.extent)
@@ -419,6 +431,8 @@ static int rename_volume(struct conversion *conv, unsigned int i, struct ferry_d
 		return MIN(r, 0);
 	if (is_own_link(names.link, &conv->disks[i]))
 		unlink(names.link);
+	if (is_detached(conv, i, deadline) && find_by_name(names.old, deadline, &volume, NULL) == 0)
+		return 0;
 	r = RUN(deadline, NULL, err, "lvrename", names.old, names.new);
 	if (r == 0)
 		trace_event("volume-renamed", "%s", names.new);

@@ -173,6 +173,40 @@ static int drop_late_definition(struct conversion *conv, struct local_domain *gu
 	return local_domain_undefine_keeping(guest, conv->config, err);
 }
 
+/* Restore the options that promote_new() has weakened. */
+static int restore_options(const struct conversion *conv, const struct drbd_state *state,
+			   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	int r;
+
+	if (!find_serving_peer(conv, state))
+		return drbd_up(conv->resource, deadline, err);
+	/* drbd_up() would attach the disk, which may be lost. */
+	log_warning("the disk of %s has failed on %s, so the cluster will move %s to another "
+		    "node; then run: ferry repair %s",
+		    conv->resource, conv->node, conv->domain, conv->instance);
+	r = drbd_restore_safety(conv->resource, deadline, err);
+	if (r < 0)
+		return r;
+	return drbd_restore_quorum(conv->resource, deadline, err);
+}
+
+/*
+ * Whether the probes have set the promotion score of the node on which the guest can go on. If the
+ * resources were managed any earlier, Pacemaker could stop the guest.
+ */
+static bool is_probed(const void *arg, struct ferry_deadline deadline)
+{
+	const struct conversion *conv = arg;
+	struct drbd_state state;
+	const char *peer;
+
+	if (drbd_get_state(conv->resource, deadline, &state, NULL) < 0)
+		return false;
+	peer = find_serving_peer(conv, &state);
+	return resources_have_score(conv->instance, peer ? peer : conv->node, deadline);
+}
+
 /* Restore DRBD's fencing policy, whose handler needs the resources, and make them managed. */
 static int hand_to_pacemaker(void *data, struct ferry_error *err)
 {
@@ -191,13 +225,13 @@ static int hand_to_pacemaker(void *data, struct ferry_error *err)
 	managed = is_handed_over(conv, opts);
 	/* This restores the fencing policy, so it is due even if the resources are managed. */
 	if (state.exists)
-		r = drbd_up(conv->resource, opts->deadline, err);
+		r = restore_options(conv, &state, opts->deadline, err);
 	else if (!managed)
 		r = drbd_agent_start(&disk, err);
 	if (r < 0)
 		return r;
 	if (!managed && state.exists && state.role == DRBD_PRIMARY) {
-		r = resources_await_probes(conv->instance, opts->deadline, err);
+		r = resources_await_idle_with(is_probed, conv, opts->deadline, err);
 		if (r < 0)
 			return r;
 	}

@@ -413,5 +413,6 @@ CHANGES(removal_run, remove_resources(), const struct removal *removal, bool dat
 	struct ferry_deadline deadline)
 SUCCEEDS(resources_disable, const char *id, struct ferry_deadline deadline)
 SUCCEEDS(resources_await_idle, struct ferry_deadline deadline)
-SUCCEEDS(resources_await_probes, const char *id, struct ferry_deadline deadline)
+SUCCEEDS(resources_await_idle_with, resources_condition *condition, const void *arg,
+	 struct ferry_deadline deadline)
 SUCCEEDS(cluster_get_overlay_note, const char *rsc, struct ferry_deadline deadline, char **ret_note)
