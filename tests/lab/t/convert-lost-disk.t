@@ -60,6 +60,10 @@ fill_data() {
 	on node1 "head -c 8M /dev/urandom | dd of=$1 bs=1M iflag=fullblock oflag=direct status=none"
 	data=$(sum_data "$1")
 }
+failed_disk_error() {
+	echo "error: the disk of $1 has failed on node1; repair it, and run there:" \
+		"drbdadm attach $1 (1)"
+}
 delete_volumes() { on_each "$NODES" 'lvremove -q -y vg0' >/dev/null; }
 
 pid=$(qemu_pid)
@@ -67,7 +71,7 @@ before=$(guest_disks node1 vm1)
 must "killed before the switch" convert_killed node1 copy-begin vm1
 must "the volume is lost" lose_volume node1
 is "the guest is not switched to a failed disk" "$(convert_error node1 vm1)" \
-	"error: the disk of vm1 has failed on node1; repair it, and run there: drbdadm attach vm1 (1)"
+	"$(failed_disk_error vm1)"
 check_abort "before the switch"
 is "it is on its originals" "$(guest_disks node1 vm1)" "$before"
 
@@ -163,7 +167,7 @@ must "--no-wait: killed" convert_killed node1 sync-begin vm2 --no-wait --bandwid
 must "--no-wait: a disk fails before the peer has its data" \
 	on node1 'drbdadm pause-sync vm2 && drbdadm detach --force vm2/1'
 is "--no-wait: that is reported" "$(convert_error node1 vm2 --no-wait)" \
-	"error: the disk of vm2 has failed on node1; repair it, and run there: drbdadm attach vm2 (1)"
+	"$(failed_disk_error vm2)"
 none "--no-wait: no resources are added" matching 'id="vm2"' admin 'cibadmin -Q -o resources'
 
 ok "never two Primaries" never_two_primaries vm1
