@@ -69,19 +69,10 @@ int drbd_conf_load(const char *resource, struct ferry_deadline deadline, struct 
 static int parse_events(const struct run_result *res, struct drbd_state *state,
 			struct ferry_error *err)
 {
-	const char *line = res->out, *end = res->out + res->out_len;
+	const int r = drbd_state_feed_lines(state, res->out, res->out_len, err);
 
-	while (line < end) {
-		const char *newline = memchr(line, '\n', (size_t)(end - line));
-		int r;
-
-		if (!newline)
-			newline = end;
-		r = drbd_state_feed(state, line, (size_t)(newline - line), err);
-		if (r < 0)
-			return r;
-		line = newline + 1;
-	}
+	if (r < 0)
+		return r;
 	/* Only a complete dump proves that a resource is absent. */
 	if (!state->initial_done)
 		return error_fail(err, EPROTO, "drbdsetup events2 --now: truncated output");

@@ -399,3 +399,22 @@ int drbd_state_feed(struct drbd_state *state, const char *line, size_t len, stru
 		return feed_connection(state, &event, destroyed, err);
 	return feed_peer_device(state, &event, destroyed, err);
 }
+
+int drbd_state_feed_lines(struct drbd_state *state, const char *text, size_t len,
+			  struct ferry_error *err)
+{
+	const char *line = text, *end = text + len;
+
+	while (line < end) {
+		const char *newline = memchr(line, '\n', (size_t)(end - line));
+		int r;
+
+		if (!newline)
+			newline = end;
+		r = drbd_state_feed(state, line, (size_t)(newline - line), err);
+		if (r < 0)
+			return r;
+		line = newline + 1;
+	}
+	return 0;
+}

@@ -105,6 +105,10 @@ void drbd_state_init(struct drbd_state *state, const char *resource);
 int drbd_state_feed(struct drbd_state *state, const char *line, size_t len,
 		    struct ferry_error *err);
 
+/* Apply each line in the LEN bytes of TEXT, up to the first that drbd_state_feed() refuses. */
+int drbd_state_feed_lines(struct drbd_state *state, const char *text, size_t len,
+			  struct ferry_error *err);
+
 /* Returns the volume of that number, or NULL. As with strchr(), it is writable only if PEER is. */
 struct drbd_peer_volume *drbd_peer_find_volume(const struct drbd_peer *peer, int volume);
 

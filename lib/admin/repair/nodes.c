@@ -55,13 +55,11 @@ int repair_call(const struct repair *repair, const struct side *side, const stru
 static int read_events(const struct repair *repair, struct side *side, struct json_object *reply,
 		       struct ferry_error *err)
 {
-	g_auto(GStrv) lines = g_strsplit(json_get_string(reply, "events"), "\n", 0);
-	int r = 0;
+	const char *events = json_get_string(reply, "events");
+	int r;
 
 	drbd_state_init(&side->drbd, repair->resource);
-	for (char **line = lines; r == 0 && *line; line++)
-		if (**line)
-			r = drbd_state_feed(&side->drbd, *line, strlen(*line), err);
+	r = drbd_state_feed_lines(&side->drbd, events, strlen(events), err);
 	return error_wrap(err, r, "%s", side->name);
 }
 
