@@ -242,7 +242,7 @@ bool drbd_agent_dual_monitor(const struct drbd_agent_opts *opts, const struct dr
 	error_clear(err);
 	error_set(err, OCF_DEGRADED_PROMOTED, 0,
 		  "%s: Primary on two nodes outside a migration (local holder: %s); "
-		  "a migration failed, or the device is still open on its source; "
+		  "a migration failed, the guest is unmanaged, or the source has the device open; "
 		  "see crm_mon and ferry-drbd(8), DUAL-PRIMARY MIGRATION",
 		  opts->resource, in_use ? holder : "none");
 	return true;
