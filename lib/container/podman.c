@@ -544,8 +544,11 @@ static int podman_dump(const struct container *ct, struct ferry_error *err)
 	if (ct->state.format.incremental)
 		command_add(command, "--with-previous", NULL);
 	r = run_criu(ct, command, err);
-	if (r < 0)
-		io_remove_tree(ct->dump_dir); /* it may have filled the disk */
+	/* Either may have filled the disk, on which podman has yet to record the exit. */
+	if (r < 0) {
+		io_remove_tree(ct->dump_dir);
+		remove_files(ct, ARGV(ROOTFS_FILES));
+	}
 	return r;
 }
 

@@ -108,6 +108,20 @@ on node1 'umount /var/lib/ferry/container'
 fill_disk() {
 	on -t 120 node1 'fallocate -l 64G /var/filler; cat /dev/zero >>/var/filler' 2>/dev/null
 }
+
+# podman packs the container's files in its own storage, so the export itself can fill the disk.
+does "filled by the export: start" node1 start
+client_start
+on -t 120 node1 'podman exec redis busybox dd if=/dev/zero of=/big bs=1M count=300' 2>/dev/null
+fill_disk
+on node1 'truncate -s -150M /var/filler'
+container node1 stop on_full=fail pre_dump=false CRM_meta_timeout=120000
+agent_expect "filled by the export: on_full=fail" 1 "on_full='fail'.*no space left"
+ok "filled by the export: the connection and all keys survive" client_continues
+does "filled by the export: stop" node1 stop pre_dump=false CRM_meta_timeout=120000
+said "filled by the export: it is shut down" 'cannot save it, so it is shut down'
+on node1 'rm /var/filler'
+
 addresses_up() { matching "$REDIS_IP" on node1 'ip -all netns exec ip -brief address show up'; }
 # The conmon of such an exec session stays for five minutes, even after the container has exited.
 exec_through_api() {
