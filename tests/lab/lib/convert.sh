@@ -65,6 +65,35 @@ guest_disks() {
 	printf '%s\n' "$disk_list" | awk 'NF { print $2 }' | paste -sd' '
 }
 
+# qemu_pid NODE VM
+qemu_pid() { on "$1" "cat /run/libvirt/qemu/$2.pid"; }
+
+# write_count NODE VM: print the number of write requests to its first disk
+write_count() {
+	write_stats=$(on "$1" "virsh -q domblkstat $2 hda 2>/dev/null ||
+		virsh -q domblkstat $2 vda") || return 125
+	printf '%s\n' "$write_stats" | awk '$2 == "wr_req" { print $3 }'
+}
+
+# await_writes NODE VM [COUNT]: wait for more than COUNT further requests; by default for one
+await_writes() {
+	writes_before=$(write_count "$1" "$2") &&
+		wait_until "$2 to write" 30 has_written "$1" "$2" $((writes_before + ${3:-0}))
+}
+has_written() { [ "$(write_count "$1" "$2")" -gt "$3" ]; }
+
+# crash_and_rejoin NODE: cut its power, and boot it again. Another node must be the administrator's.
+# Sets last_write to the number of the witness's last write to vg0.
+# shellcheck disable=SC2034
+crash_and_rejoin() {
+	on "$1" sync
+	admin 'crm_attribute -n maintenance-mode -v true'
+	lose_power "$1"
+	last_write=$(witness_now vg0 | cut -d' ' -f2)
+	admin "stonith_admin --confirm $1; crm_attribute -n maintenance-mode -D" >/dev/null
+	rejoin "$1" >/dev/null && ssh_up
+}
+
 # is_protected VM NODE: it runs there under Pacemaker, is redundant, and nothing has failed
 is_protected() {
 	is_on "$1" "$2" && is_on "gate-$1" "$2" && promoted_on "c-disk-$1" "$2" &&

@@ -90,6 +90,12 @@ failed_actions() {
 failures() { matching -v ' exitcode="19[01]"' failed_actions; }
 degraded_actions() { matching ' exitcode="19[01]"' failed_actions; }
 
+# degradation_is_listed OPERATION-KEY NODE CODE REASON: the key may be only the beginning of one
+degradation_is_listed() {
+	degraded_actions | grep "op_key=\"$1[^\"]*\"" | grep "node=\"$2\"" |
+		grep "exitcode=\"$3\"" | grep -q "$4"
+}
+
 # timeline [SINCE_MS [NODES]]: print the trace events of these nodes, by default all, in order:
 # "MS NODE PROGRAM VERB EVENT DETAIL". If a node does not answer, print the others' and return 125.
 # A node that has never run Ferry has no trace, but one of them must have.

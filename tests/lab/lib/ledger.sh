@@ -46,9 +46,9 @@ ledger_writes() {
 
 drbd_of() { admin "crm_resource -r $1 -g gate"; }
 
-# has_equal_replicas GUEST
+# has_equal_replicas GUEST [NODE]: NODE is where it runs; by default its ledger says that
 has_equal_replicas() {
-	set -- "$1" "$(ledger_node "$1")" "$(drbd_of "$1")"
+	set -- "$1" "${2:-$(ledger_node "$1")}" "$(drbd_of "$1")"
 	on "$2" "virsh -q suspend $1" >/dev/null && sums1=$(replica_sums node1 "$3") &&
 		sums2=$(replica_sums node2 "$3") && on "$2" "virsh -q resume $1" >/dev/null ||
 		return 125

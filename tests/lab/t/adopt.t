@@ -13,7 +13,6 @@ has() {
 	cib=$(configuration) || return 125
 	printf '%s\n' "$cib" | xmllint --xpath "$1" - >/dev/null
 }
-qemu_pid() { on "$1" "cat /run/libvirt/qemu/$2.pid"; }
 kept() { witness_ticks "$1" 5 && witness_since "$1" "$since"; }
 param() {
 	if [ $# = 2 ]; then set -- "-p $1 -v '$2'"; else set -- "-d $1"; fi

@@ -14,12 +14,10 @@ counter_of() {
 	on node1 "qemu-img dd -U -O raw bs=512 count=2 if=$1 of=/tmp/sector &&
 		od -An -tu4 -j520 -N4 /tmp/sector" | tr -d ' '
 }
-written() { on node1 'virsh -q domblkstat vm1 vda' | awk '$2 == "wr_req" { print $3 }'; }
-has_written() { [ "$(written)" -gt "$1" ]; }
 # pivot_and_stop: pivot the copy, let the guest write to it, and destroy the guest
 pivot_and_stop() {
 	wait_until "the pivot" 60 on node1 'virsh -q blockjob vm1 vda --pivot' &&
-		wait_until "a write" 30 has_written "$(($(written) + 5))" &&
+		await_writes node1 vm1 5 &&
 		on node1 'virsh -q destroy vm1'
 }
 kernel_has() { on "$1" "drbdsetup show vm1 | grep -qE '$2'"; }
@@ -131,5 +129,5 @@ image=$(guest_disks node1 vm1)
 ok "running: --abort" convert_guest node1 vm1 --abort
 is "running: the guest stays on the image" "$(guest_disks node1 vm1)" "$image"
 ok "running: which exists" on node1 "test -f '$image'"
-ok "running: and it goes on writing" wait_until "a write" 30 has_written "$(written)"
+ok "running: and it goes on writing" await_writes node1 vm1
 test_end

@@ -8,13 +8,9 @@
 test_lab convert-faults
 { ssh_up && vg_up && plain_witness node1 vm1; } || bail_out "cannot prepare the guest"
 
-qemu_pid() { on node1 'cat /run/libvirt/qemu/vm1.pid'; }
-written() { on node1 'virsh -q domblkstat vm1 hda 2>/dev/null || virsh -q domblkstat vm1 vda' |
-	awk '$2 == "wr_req" { print $3 }'; }
-has_written() { [ "$(written)" -gt "$1" ]; }
 # is_ordinary PID: that QEMU still runs the guest, which writes to the image of its definition
 is_ordinary() {
-	[ "$(qemu_pid)" = "$1" ] && wait_until "a write" 30 has_written "$(written)" &&
+	[ "$(qemu_pid node1 vm1)" = "$1" ] && await_writes node1 vm1 &&
 		guest_disks node1 vm1 | grep "^$IMAGES/" &&
 		[ "$(guest_disks node1 vm1)" = "$(guest_disks node1 'vm1 --inactive')" ] &&
 		on node1 'virsh -q list --persistent --name | grep -x vm1 &&
@@ -26,7 +22,7 @@ jobs_on() {
 		jq -r '.jobs[] | "\(.state) on \(.node): \(.finish)"'
 }
 
-pid=$(qemu_pid)
+pid=$(qemu_pid node1 vm1)
 on node1 'virsh -q autostart vm1' >/dev/null
 for event in volume-created replica-created copy-begin suspended pivoted switched sync-begin \
 	xml-distributed; do
@@ -66,7 +62,7 @@ ok "with the peer back, it gets to its end" convert_killed node1 managed vm1
 is "then it is too late for --abort" "$(convert_error node1 vm1 --abort)" \
 	"error: vm1 is converted already; use --to-plain (2)"
 ok "the guest is protected" is_protected vm1 node1
-is "and has not been restarted" "$(qemu_pid)" "$pid"
+is "and has not been restarted" "$(qemu_pid node1 vm1)" "$pid"
 
 # Its QEMU still has the settings with which it was started.
 admin 'crm_resource -r vm1 -p stop_mode -v checkpoint' >/dev/null && wait_cluster_idle
@@ -113,11 +109,11 @@ on node2 'cat /etc/ferry/vm1.xml' | on -i node1 'cat >/etc/ferry/vm1.xml'
 ok "--to-plain, killed at the pivot" convert_killed node1 pivoted vm1 --to-plain
 image=$(guest_disks node1 vm1)
 on node1 'virsh -q resume vm1' >/dev/null
-wait_until "a write" 30 has_written "$(($(written) + 5))"
+await_writes node1 vm1 5
 on node1 'virsh -q destroy vm1' >/dev/null
 last=$(counter_of "$image")
 ok "run again, it finishes" convert_guest node1 vm1 --to-plain
-is "and keeps the writes since the pivot" "$(counter_of "$(guest_disks node1 vm1)")" "$last"
+is "and keeps the writes since the pivot" "$(counter_of "$(guest_disks node1 vm1)")" "$last_write"
 for node in $NODES; do on "$node" 'lvremove -q -y vg0' >/dev/null; done
 
 ok "a stopped guest, killed during the copy" convert_killed node1 copy-begin vm1
@@ -131,12 +127,7 @@ admin_on node2
 for event in epoch-advanced copy-ready; do
 	ok "killed at $event" convert_killed node1 "$event" vm1
 	witness_ticks vg0 5
-	on node1 sync
-	admin 'crm_attribute -n maintenance-mode -v true'
-	lose_power node1
-	last=$(witness_now vg0 | cut -d' ' -f2)
-	admin 'stonith_admin --confirm node1; crm_attribute -n maintenance-mode -D' >/dev/null
-	rejoin node1 >/dev/null && ssh_up
+	crash_and_rejoin node1
 	if [ $event = epoch-advanced ]; then
 		ok "$event: libvirt cannot boot from the original" no on node1 'virsh -q start vm1'
 	else
@@ -145,7 +136,7 @@ for event in epoch-advanced copy-ready; do
 	ok "$event: killed again, before Pacemaker boots it" convert_killed node1 sync-begin vm1
 	if [ $event = epoch-advanced ]; then
 		ok "$event: DRBD has its last write" \
-			test "$(counter_of /dev/mapper/ferry-vm1-0)" -ge "$last"
+			test "$(counter_of /dev/mapper/ferry-vm1-0)" -ge "$last_write"
 	else
 		is "$event: DRBD has the original's data" \
 			"$(counter_of /dev/mapper/ferry-vm1-0)" "$original"

@@ -16,11 +16,6 @@ promotable() {
 	prints_exactly 10000 \
 		on node3 "crm_attribute -N $1 -n master-disk-vm1 -l reboot -G -q -d none"
 }
-# reported OPERATION-KEY NODE CODE REASON: the cluster lists it
-reported() {
-	degraded_actions | grep "op_key=\"$1[^\"]*\"" | grep "node=\"$2\"" |
-		grep "exitcode=\"$3\"" | grep -q "$4"
-}
 pending_actions() { matching -o 'operation_key="[^"]*".* call-id="-1"' admin 'cibadmin -Q'; }
 fail_counts() {
 	matching -o 'fail-count="[^"]*"' \
@@ -56,7 +51,7 @@ expect_result "a silent CIB neither fails the monitor, nor counts as a lost scor
 # --- the guest: paused by its user, and not by Ferry
 on "$at" 'virsh -q suspend vm1'
 ok "a guest that its user has paused reports 190, and how to resume it" \
-	wait_until "the degraded result" 60 reported vm1_monitor_ "$at" 190 \
+	wait_until "the degraded result" 60 degradation_is_listed vm1_monitor_ "$at" 190 \
 	'paused by its user, until: virsh resume [^ ]*vm1'
 none "the paused guest has no fail count" fail_counts
 is "the monitor leaves the guest paused" "$(on "$at" 'virsh domstate vm1' | head -n 1)" paused
@@ -64,7 +59,7 @@ on node3 "crm resource migrate vm1 $peer" >/dev/null 2>&1
 ok "the paused guest migrates" wait_until "vm1 on $peer" 180 is_on gate-vm1 "$peer"
 wait_cluster_idle 120
 ok "the target's monitor reports the paused guest too" \
-	wait_until "the degraded result" 60 reported vm1_monitor_ "$peer" 190 \
+	wait_until "the degraded result" 60 degradation_is_listed vm1_monitor_ "$peer" 190 \
 	'paused by its user'
 ok "that monitor does not stay pending" \
 	wait_until "its result" 60 prints_nothing pending_actions

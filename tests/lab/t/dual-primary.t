@@ -154,16 +154,12 @@ witness_ticks $RES 5
 ok "the migration was live: $(witness_since $RES "$begun")" witness_since $RES "$begun"
 
 # --- two Primaries remain, because an unmanaged guest cannot follow its placeholder ---
-# reported NODE: the cluster lists a degraded result of the disk's monitor there
-reported() {
-	degraded_actions | grep "node=\"$1\"" | grep 'exitcode="191"' |
-		grep -q 'Primary on two nodes outside a migration'
-}
 since=$(now_ms)
 on node3 "crm resource clear $VM; crm resource unmanage $VM
 	crm resource move at-$VM $at" >/dev/null 2>&1
 for node in $DATA_NODES; do
-	ok "$node reports two Primaries with 191" wait_until "the result" 60 reported "$node"
+	ok "$node reports two Primaries with 191" wait_until "the result" 60 \
+		degradation_is_listed '' "$node" 191 'Primary on two nodes outside a migration'
 done
 is "the guest runs on the source" "$(on "$to" "virsh domstate $VM" | head -n 1)" running
 on node3 "crm resource manage $VM" >/dev/null 2>&1
