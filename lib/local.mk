@@ -715,6 +715,7 @@ libferry_a_SOURCES += \
 	lib/admin/convert/in_place.c \
 	lib/admin/convert/journal.c \
 	lib/admin/convert/journal.h \
+	lib/admin/convert/lost.c \
 	lib/admin/convert/nodes.c \
 	lib/admin/convert/plan.c \
 	lib/admin/convert/relaunch.c \

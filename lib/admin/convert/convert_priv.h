@@ -8,6 +8,7 @@
 #include "lib/admin/convert/steps.h"
 #include "lib/admin/remote/call.h"
 #include "lib/drbd/drbd.h"
+#include "lib/drbd_agent/actions.h"
 
 /* The data of a conversion's job, which its steps share. */
 struct convert_job {
@@ -55,6 +56,10 @@ int in_place_check_current(struct conversion *conv, const struct local_domain *g
 
 /* Put the guest back on its logical volumes. Leaves the DRBD resource, which is outdated then. */
 int in_place_revert(void *data, struct ferry_error *err);
+
+/* After the guest has been put back: 1 if it has all of its logical volumes, else 0 or -errno. */
+int in_place_has_volumes(const struct conversion *conv, struct ferry_deadline deadline,
+			 struct ferry_error *err);
 
 /* copy.c */
 
@@ -235,6 +240,16 @@ int save_guest_firmware(const char *resource, const struct local_domain *guest,
 int save_stopped_firmware(const struct conversion *conv, const struct local_domain *guest,
 			  const struct convert_opts *opts, struct ferry_error *err);
 
+/* lost.c */
+
+/*
+ * Create the volumes again that this node has lost, if a peer has a complete copy of them. That
+ * takes DRBD down here, where it must not be Primary. The new volumes are Inconsistent, and have
+ * the tag of the replica.
+ */
+int replace_lost_volumes(const struct conversion *conv, struct ferry_deadline deadline,
+			 struct ferry_error *err);
+
 /* drbd.c */
 
 /*
@@ -261,6 +276,14 @@ int load_drbd_state(const struct conversion *conv, struct ferry_deadline deadlin
  * or if there is none, returns NULL.
  */
 const char *find_serving_peer(const struct conversion *conv, const struct drbd_state *state);
+
+/* Fail if a local disk has failed while the guest still has all of its originals. */
+int check_fit_for_switch(const struct conversion *conv, struct ferry_deadline deadline,
+			 struct ferry_error *err);
+
+/* Bring the resource up on this node, after replacing any volumes that are lost. */
+int start_drbd(const struct conversion *conv, const struct drbd_state *state,
+	       const struct drbd_agent_opts *disk, struct ferry_error *err);
 
 /*
  * Bring the resource up on this node, promote it, and open its gate. Fails if a local disk has

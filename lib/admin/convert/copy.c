@@ -486,6 +486,10 @@ static int copy_remaining(struct conversion *conv, struct local_domain *guest,
 		if (r < 0)
 			return r;
 		trace_event("copy-ready", "%s", conv->domain);
+		/* The copy goes on without a local disk, because DRBD then writes to the peers. */
+		r = check_fit_for_switch(conv, opts->deadline, err);
+		if (r < 0)
+			return r;
 		/* Ctrl-C, a lost ssh session or the timeout must not leave the guest paused. */
 		block_interruptions(&old);
 		r = switch_disks(conv, guest, err);

@@ -254,6 +254,34 @@ static bool guest_uses_drbd(const struct conversion *conv)
 	return conversion_switched(conv) > 0 || conv->configured || conv->to_plain;
 }
 
+int check_fit_for_switch(const struct conversion *conv, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r;
+
+	if (guest_uses_drbd(conv))
+		return 0;
+	r = drbd_get_state(conv->resource, deadline, &state, err);
+	if (r < 0 || !has_failed_disk(&state))
+		return r;
+	return report_failed_disk(conv, conv->node, err);
+}
+
+int start_drbd(const struct conversion *conv, const struct drbd_state *state,
+	       const struct drbd_agent_opts *disk, struct ferry_error *err)
+{
+	const bool may_have_data = conv->step != CONVERT_PREPARE || guest_uses_drbd(conv);
+
+	if (conv->has_replica && may_have_data && (!state->exists || has_failed_disk(state))) {
+		const int r = replace_lost_volumes(conv, disk->deadline, err);
+
+		if (r < 0)
+			return r;
+	}
+	return drbd_agent_start(disk, err);
+}
+
 int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
 		struct ferry_error *err)
 {
@@ -267,9 +295,9 @@ int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
 	if (r < 0)
 		return r;
 	if (state.role != DRBD_PRIMARY)
-		r = drbd_agent_start(&disk, err);
-	else if (has_failed_disk(&state) && !guest_uses_drbd(conv))
-		r = report_failed_disk(conv, conv->node, err);
+		r = start_drbd(conv, &state, &disk, err);
+	else
+		r = check_fit_for_switch(conv, disk.deadline, err);
 	if (r < 0)
 		return r;
 	/* The agent promotes no failed disk, but a Primary that has one reads from its peers. */
@@ -327,16 +355,23 @@ static uint64_t get_out_of_sync(const char *resource, struct ferry_deadline dead
 	return kib * 1024;
 }
 
+/* Whether DRBD has detached a disk of the peer at INDEX. */
+static bool peer_has_failed_disk(const struct conversion *conv, const struct drbd_state *state,
+				 unsigned int index)
+{
+	drbd_for_each_peer (peer, state)
+		drbd_for_each_volume (volume, peer)
+			if (index_of_peer(peer) == index && volume->disk == DRBD_DISKLESS)
+				return conversion_peer_has_disk(conv, index);
+	return false;
+}
+
 /* The node whose disk DRBD has detached, or NULL. */
 static const char *find_failed_disk(const struct conversion *conv, const struct drbd_state *state)
 {
-	drbd_for_each_peer (peer, state) {
-		const unsigned int index = index_of_peer(peer);
-
-		drbd_for_each_volume (volume, peer)
-			if (volume->disk == DRBD_DISKLESS && conversion_peer_has_disk(conv, index))
-				return conv->peers[index];
-	}
+	for (unsigned int i = 0; i < conv->npeers; i++)
+		if (peer_has_failed_disk(conv, state, i))
+			return conv->peers[i];
 	return has_failed_disk(state) ? conv->node : NULL;
 }
 
@@ -387,6 +422,24 @@ int await_replica(const struct conversion *conv, const struct convert_opts *opts
 	return 0;
 }
 
+static int create_on_peer(const struct conversion *conv, unsigned int index,
+			  struct json_object *replica, struct ferry_deadline deadline,
+			  struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct drbd_state state;
+	const int r =
+		node_call(conv->peers[index], &replica_op_create, replica, deadline, NULL, &cause);
+
+	if (r == 0)
+		return 0;
+	/* The peer has tried to attach that disk again, and its error is that of a tool. */
+	if (drbd_get_state(conv->resource, deadline_in(STATE_TIMEOUT_MS), &state, NULL) == 0 &&
+	    peer_has_failed_disk(conv, &state, index))
+		return report_failed_disk(conv, conv->peers[index], err);
+	return error_copy_as(err, -r, &cause);
+}
+
 int create_on_peers(const struct conversion *conv, struct ferry_deadline deadline,
 		    struct ferry_error *err)
 {
@@ -401,6 +454,6 @@ int create_on_peers(const struct conversion *conv, struct ferry_deadline deadlin
 		       state.role != DRBD_PRIMARY))
 		json_add_bool(replica, "existing", true);
 	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
-		r = node_call(conv->peers[i], &replica_op_create, replica, deadline, NULL, err);
+		r = create_on_peer(conv, i, replica, deadline, err);
 	return r;
 }

@@ -36,7 +36,7 @@ static const struct statefile grown_file = { STATEFILE_RUN "/convert", ".grown",
 static const struct statefile xml_file = { STATEFILE_LIB "/convert", ".xml", domain_name_valid };
 
 struct volume {
-	char vg[NAME_SIZE], lv[NAME_SIZE], attributes[16];
+	char vg[NAME_SIZE], lv[NAME_SIZE], attributes[16], uuid[LVM_UUID_SIZE];
 	uint64_t bytes, extent;
 };
 
@@ -45,14 +45,14 @@ static int find_volume(const char *selection, struct ferry_deadline deadline,
 		       struct volume *ret_volume, struct ferry_error *err)
 {
 	g_auto(GStrv) rows = NULL;
-	int r = lvm_report("lvs", "vg_name,lv_name,lv_attr,lv_size,vg_extent_size", selection,
-			   deadline, &rows, err);
+	int r = lvm_report("lvs", "vg_name,lv_name,lv_attr,lv_size,vg_extent_size,lv_uuid",
+			   selection, deadline, &rows, err);
 
 	if (r < 0)
 		return r;
-	return rows[0] && sscanf(rows[0], "%127s %127s %15s %" SCNu64 " %" SCNu64, ret_volume->vg,
-				 ret_volume->lv, ret_volume->attributes, &ret_volume->bytes,
-				 &ret_volume->extent) == 5;
+	return rows[0] && sscanf(rows[0], "%127s %127s %15s %" SCNu64 " %" SCNu64 " %38s",
+				 ret_volume->vg, ret_volume->lv, ret_volume->attributes,
+				 &ret_volume->bytes, &ret_volume->extent, ret_volume->uuid) >= 5;
 }
 
 static int find_by_name(const char *lv, struct ferry_deadline deadline, struct volume *ret_volume,
@@ -122,6 +122,7 @@ static int plan_disk(struct conversion *conv, struct convert_disk *disk,
 			      "is in a volume group with an unusual name; see vgrename(8)", err);
 	strcpy(replica->vg, volume.vg);
 	strcpy(disk->lv, volume.lv);
+	strcpy(disk->lv_uuid, volume.uuid);
 	disk->bytes = volume.bytes;
 	return 0;
 }
@@ -252,12 +253,18 @@ static int check_up_to_date(const struct conversion *conv, struct ferry_error *e
 
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		if (i >= state.nvolumes || state.volumes[i].disk != DRBD_UPTODATE)
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const enum drbd_disk disk =
+			i < state.nvolumes ? state.volumes[i].disk : DRBD_DISKLESS;
+
+		if (disk != DRBD_UPTODATE)
 			return error_fail(err, EIO,
-					  "volume %u of %s is not UpToDate on this node; repair "
-					  "that first, or finish the conversion",
-					  i, conv->resource);
+					  "volume %u of %s is not UpToDate on this node; %s, or "
+					  "finish the conversion",
+					  i, conv->resource,
+					  disk == DRBD_INCONSISTENT ? "wait for its resync"
+								    : "repair that first");
+	}
 	return 0;
 }
 
@@ -367,16 +374,18 @@ static int guard_growth(struct conversion *conv, bool has_grown, struct ferry_er
 			  conv->domain);
 }
 
-/* Whether the guest is on DRBD, and that goes on without volume I, which may be lost. */
+/*
+ * Whether the guest is on DRBD, and volume I may be lost: DRBD either goes on without it, or is
+ * down, in which case start_drbd() replaces it.
+ */
 static bool is_detached(const struct conversion *conv, unsigned int i,
 			struct ferry_deadline deadline)
 {
 	struct drbd_state state;
 
-	return conv->step == CONVERT_FINISH &&
-	       drbd_get_state(conv->resource, deadline, &state, NULL) == 0 &&
-	       state.role == DRBD_PRIMARY && i < state.nvolumes &&
-	       state.volumes[i].disk == DRBD_DISKLESS;
+	if (conv->step != CONVERT_FINISH || load_drbd_state(conv, deadline, &state, NULL) < 0)
+		return false;
+	return !state.exists || (i < state.nvolumes && state.volumes[i].disk == DRBD_DISKLESS);
 }
 
 /*
@@ -388,6 +397,7 @@ static int prepare_volume(struct conversion *conv, unsigned int i, struct ferry_
 {
 	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
 	const uint64_t needed = replica_device_bytes(&conv->replica, i);
+	const char *uuid = conv->disks[i].lv_uuid;
 	g_autofree char *size = g_strdup_printf("--size=%" PRIu64 "b", needed);
 	struct volume volume = { .bytes = 0 };
 	int r = find_by_name(names.new, deadline, &volume, err);
@@ -397,8 +407,15 @@ static int prepare_volume(struct conversion *conv, unsigned int i, struct ferry_
 	r = find_by_name(names.old, deadline, &volume, err);
 	if (r < 0 || (r == 0 && is_detached(conv, i, deadline)))
 		return r;
+	/* The name is free once the volume is renamed. An abort gives it to any replacement. */
+	if (r > 0 && !conv->to_plain && uuid[0] && strcmp(uuid, volume.uuid) != 0)
+		return error_fail(err, ESTALE, "%s is not the volume that %s had; %s", names.old,
+				  conv->domain,
+				  conv->step == CONVERT_FINISH ? "rename it, and run this again"
+							       : "abort, and convert again");
 	/* DRBD would hide the end of the guest's data, and the owner record overwrite it. */
-	if (r == 0 || volume.bytes < conv->disks[i].bytes || volume.bytes >= needed + volume.extent)
+	if (r == 0 || volume.bytes < conv->disks[i].bytes ||
+	    (!conv->to_plain && volume.bytes >= needed + volume.extent))
 		return error_fail(err, ESTALE,
 				  "%s has been changed meanwhile; abort, and convert again",
 				  names.old);
@@ -439,6 +456,17 @@ static int rename_volume(struct conversion *conv, unsigned int i, struct ferry_d
 	return r;
 }
 
+/* Rename a volume back. If it replaces a lost one, it has a tag, by which it would be deleted. */
+static int give_back(const struct conversion *conv, const struct names *names,
+		     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const int r = lvm_remove_tag(names->new, conv->replica.id, deadline, err);
+
+	if (r < 0)
+		return r;
+	return RUN(deadline, NULL, err, "lvrename", names->new, names->old);
+}
+
 static int revert_volume(struct conversion *conv, unsigned int i, struct ferry_deadline deadline,
 			 struct ferry_error *err)
 {
@@ -450,7 +478,7 @@ static int revert_volume(struct conversion *conv, unsigned int i, struct ferry_d
 	if (conv->step == CONVERT_FINISH)
 		r = find_by_name(names.new, deadline, &volume, err);
 	if (r > 0)
-		r = RUN(deadline, NULL, err, "lvrename", names.new, names.old);
+		r = give_back(conv, &names, deadline, err);
 	if (r < 0)
 		return r;
 	if (is_own_link(names.link, &conv->disks[i]))
@@ -734,5 +762,19 @@ int in_place_revert(void *data, struct ferry_error *err)
 	block_interruptions(&old);
 	r = move_off_drbd(job->conv, &job->guest, job->opts, err);
 	sigprocmask(SIG_SETMASK, &old, NULL);
+	return r;
+}
+
+int in_place_has_volumes(const struct conversion *conv, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	int r = 1;
+
+	for (unsigned int i = 0; r > 0 && i < conv->ndisks; i++) {
+		ferry_cleanup(names_clear) struct names names = get_names(conv, i);
+		struct volume volume;
+
+		r = find_by_name(names.old, deadline, &volume, err);
+	}
 	return r;
 }

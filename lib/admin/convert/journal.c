@@ -96,6 +96,7 @@ int conversion_from_json(struct json_object *obj, struct conversion *conv, struc
 		    json_read_string(member, "lv", lvm_name_valid, disk->lv, sizeof disk->lv, err) <
 			    0)
 			return -EINVAL;
+		g_strlcpy(disk->lv_uuid, json_get_string(member, "lv_uuid"), sizeof disk->lv_uuid);
 		disk->bytes = (uint64_t)json_get_number(member, "bytes");
 	}
 	return 0;
@@ -145,6 +146,7 @@ struct json_object *conversion_to_json(const struct conversion *conv)
 
 		json_add_fields(item, disk_fields, disk);
 		json_add_string(item, "lv", disk->lv);
+		json_add_string(item, "lv_uuid", disk->lv_uuid);
 		json_add_u64(item, "bytes", disk->bytes);
 	}
 	if (conv->has_replica)

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "lib/admin/job/job.h"
+#include "lib/admin/replica/lvm.h"
 #include "lib/admin/replica/replica.h"
 #include "lib/util/for_each.h"
 
@@ -21,6 +22,7 @@ struct convert_disk {
 	char target[32]; /* vda */
 	char source[512], dest[512];
 	char lv[NAME_SIZE]; /* in place: the name of SOURCE in its volume group; else "" */
+	char lv_uuid[LVM_UUID_SIZE]; /* of that volume; "" in the journal of an earlier version */
 	uint64_t bytes; /* as the guest sees it; 0 on the way to plain images */
 	bool sliced; /* DEST is larger than that */
 	bool no_direct_io; /* DEST is on a file system without O_DIRECT */

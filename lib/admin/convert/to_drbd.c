@@ -5,6 +5,7 @@
 #include "lib/admin/cib/layout.h"
 #include "lib/admin/cib/manage.h"
 #include "lib/admin/convert/convert_priv.h"
+#include "lib/drbd/files.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/gate/gate.h"
 #include "lib/util/cluster_shell.h"
@@ -185,6 +186,9 @@ static int restore_options(const struct conversion *conv, const struct drbd_stat
 	log_warning("the disk of %s has failed on %s, so the cluster will move %s to another "
 		    "node; then run: ferry repair %s",
 		    conv->resource, conv->node, conv->domain, conv->instance);
+	r = drbd_snapshot_update(conv->resource, deadline, err);
+	if (r < 0)
+		return r;
 	r = drbd_restore_safety(conv->resource, deadline, err);
 	if (r < 0)
 		return r;
@@ -227,9 +231,10 @@ static int hand_to_pacemaker(void *data, struct ferry_error *err)
 	if (state.exists)
 		r = restore_options(conv, &state, opts->deadline, err);
 	else if (!managed)
-		r = drbd_agent_start(&disk, err);
+		r = start_drbd(conv, &state, &disk, err);
 	if (r < 0)
 		return r;
+	trace_event("options-restored", "%s", conv->resource);
 	if (!managed && state.exists && state.role == DRBD_PRIMARY) {
 		r = resources_await_idle_with(is_probed, conv, opts->deadline, err);
 		if (r < 0)

@@ -136,6 +136,22 @@ static int remove_drbd(void *data, struct ferry_error *err)
 	return convert_remove_replica(job->conv, job->conv->has_replica, job->opts->deadline, err);
 }
 
+/* If the guest has lost a volume since it was put back, a peer may have the only copy. */
+static int remove_drbd_in_place(void *data, struct ferry_error *err)
+{
+	struct convert_job *job = data;
+	g_autofree struct conversion *without_volumes = g_memdup2(job->conv, sizeof *job->conv);
+	const int r = in_place_has_volumes(job->conv, job->opts->deadline, err);
+
+	if (r != 0)
+		return r < 0 ? r : remove_drbd(data, err);
+	log_warning("%s lacks one of its logical volumes, so those of DRBD resource %s are kept on "
+		    "all nodes; delete them with lvremove if you do not need their data",
+		    job->conv->domain, job->conv->resource);
+	without_volumes->has_replica = false;
+	return convert_remove_replica(without_volumes, true, job->opts->deadline, err);
+}
+
 const struct job_step to_plain_steps[] = {
 	{ "hold", "put any resources into maintenance", .verify = is_switched, .run = hold,
 	  .undo = undo_hold },
@@ -151,6 +167,6 @@ const struct job_step in_place_revert_steps[] = {
 	{ "revert", "switch back to the logical volumes", .run = in_place_revert },
 	{ "release", "hand the guest to libvirt", .run = release },
 	{ "unconfigure", "remove any resources", .run = unconfigure },
-	{ "remove", "take DRBD down", .run = remove_drbd },
+	{ "remove", "take DRBD down", .run = remove_drbd_in_place },
 	{ 0 },
 };

@@ -60,6 +60,7 @@ struct rebuild {
 	char **overwrite;
 	bool id_is_unique, config_only;
 	bool resync_discards; /* instead of writing zeros */
+	uint64_t only_volumes; /* a bit for each one to examine; 0 for all */
 	struct json_object *changes;
 	struct ferry_deadline deadline;
 };
@@ -81,6 +82,12 @@ static void add_change(const struct rebuild *rebuild, const char *fmt, ...)
 	text = g_strdup_vprintf(fmt, ap);
 	va_end(ap);
 	json_append(rebuild->changes, json_object_new_string(text));
+}
+
+/* Returns HINT, which only a user of ferry repair can follow, or else "". */
+static const char *offer(const struct rebuild *rebuild, const char *hint)
+{
+	return rebuild->only_volumes ? "" : hint;
 }
 
 /* Examination */
@@ -141,8 +148,8 @@ static int find_device(const struct rebuild *rebuild, struct device *device,
 	if (name)
 		return error_fail(err, ENXIO,
 				  "%s is not active; run lvchange -ay if it has its data, and "
-				  "otherwise lvremove, or use --vg",
-				  device->lv);
+				  "otherwise lvremove%s",
+				  device->lv, offer(rebuild, ", or use --vg"));
 	device->missing = true;
 	return 0;
 }
@@ -221,8 +228,11 @@ static int is_ours(const struct rebuild *rebuild, const struct device *device, c
 	return r < 0 ? r : tags && strstr(tags, rebuild->id);
 }
 
-static int refuse_device(const struct device *device, const char *reason, struct ferry_error *err)
+static int refuse_device(const struct rebuild *rebuild, const struct device *device,
+			 const char *reason, struct ferry_error *err)
 {
+	if (rebuild->only_volumes)
+		return error_fail(err, EEXIST, "%s %s; rename or remove it", device->path, reason);
 	return error_fail(err, EEXIST,
 			  "%s %s; if its disk has failed, replace that or use --vg; if it works "
 			  "and its content may be lost, add: --node %s --overwrite %s",
@@ -243,7 +253,7 @@ static int check_same_data(const struct rebuild *rebuild, const struct volume *v
 		r = query_lv(rebuild, &volume->meta, "", "lv_time", &meta_time, err);
 	if (r < 0 || (data_time && meta_time && strcmp(data_time, meta_time) <= 0))
 		return r;
-	return refuse_device(&volume->data,
+	return refuse_device(rebuild, &volume->data,
 			     "may be newer than its metadata; if it still has its data, run ferry "
 			     "recover",
 			     err);
@@ -287,6 +297,8 @@ static int examine(const struct rebuild *rebuild, struct volume *volume, struct 
 
 	if (rebuild->state.exists && !data->may_overwrite)
 		return 0;
+	if (rebuild->only_volumes && !(rebuild->only_volumes >> (volume - rebuild->volumes) & 1))
+		return 0;
 	if (strchr(meta->path, '['))
 		return error_fail(err, ENOTSUP,
 				  "%s has the metadata of several volumes; use --vg, or ferry "
@@ -299,9 +311,10 @@ static int examine(const struct rebuild *rebuild, struct volume *volume, struct 
 		return r;
 	if (!data->missing && !data->may_overwrite) {
 		if (volume->is_new)
-			return refuse_device(data, "exists already", err);
+			return refuse_device(rebuild, data, "exists already", err);
 		if (!volume->history)
-			return refuse_device(data, "has no DRBD metadata that can be read", err);
+			return refuse_device(rebuild, data, "has no DRBD metadata that can be read",
+					     err);
 		return meta->path[0] ? check_same_data(rebuild, volume, err) : 0;
 	}
 	if (meta->path[0] && !meta->missing && !meta->may_overwrite) {
@@ -312,7 +325,7 @@ static int examine(const struct rebuild *rebuild, struct volume *volume, struct 
 		if (r > 0 && !rebuild->id_is_unique)
 			r = is_ours(rebuild, data, NEW_SUFFIX, err);
 		if (r == 0)
-			return refuse_device(meta, "may belong to another resource", err);
+			return refuse_device(rebuild, meta, "may belong to another resource", err);
 	}
 	if (r >= 0 && !data->missing)
 		r = check_fit(rebuild, volume, data->path, err);
@@ -347,6 +360,8 @@ static bool stays_thin(const struct rebuild *rebuild, const struct device *devic
 static int plan_device(const struct rebuild *rebuild, const struct device *device,
 		       struct json_object *needs, struct ferry_error *err)
 {
+	const char *other_group = offer(rebuild, ", or name another with --vg");
+	g_autofree char *extend = g_strconcat("extend it", other_group, NULL);
 	g_autoptr(GString) names = g_string_new(NULL);
 	struct lvm_group group;
 	uint64_t needed;
@@ -355,9 +370,10 @@ static int plan_device(const struct rebuild *rebuild, const struct device *devic
 	if (device->pool[0] && rebuild->resync_discards && !stays_thin(rebuild, device))
 		return error_fail(err, EINVAL,
 				  "%s must be thin, like the good replica; create a thin pool "
-				  "named %s, or delete rs-discard-granularity from DRBD's file and "
-				  "run drbdadm adjust",
-				  device->path, device->pool);
+				  "named %s%s",
+				  device->path, device->pool,
+				  offer(rebuild, ", or delete rs-discard-granularity from DRBD's "
+						 "file and run drbdadm adjust"));
 	if (!device->missing) {
 		if (device->path[0])
 			add_change(rebuild, "overwrite %s", device->path);
@@ -370,9 +386,9 @@ static int plan_device(const struct rebuild *rebuild, const struct device *devic
 	r = lvm_find_group(device->vg, rebuild->deadline, &group, names, err);
 	if (r == 0)
 		return error_fail(err, ENOENT,
-				  "there is no volume group %s; create it with vgcreate, or name "
-				  "another with --vg (this node has:%s)",
-				  device->vg, names->len ? names->str : " none");
+				  "there is no volume group %s; create it with vgcreate%s (this "
+				  "node has:%s)",
+				  device->vg, other_group, names->len ? names->str : " none");
 	if (r < 0)
 		return r;
 	needed = (uint64_t)json_get_number(needs, device->vg) +
@@ -382,8 +398,8 @@ static int plan_device(const struct rebuild *rebuild, const struct device *devic
 	if (r != 0)
 		return MIN(r, 0);
 	json_add_u64(needs, device->vg, needed);
-	return require_space(device->vg, group.free_bytes, rebuild->conf.resource, needed,
-			     "extend it, or name another with --vg", err);
+	return require_space(device->vg, group.free_bytes, rebuild->conf.resource, needed, extend,
+			     err);
 }
 
 /* Rebuilding */
@@ -648,8 +664,9 @@ static int read_volume(struct rebuild *rebuild, unsigned int i, struct json_obje
 	volume->data.may_overwrite = g_strv_contains(overwrite, volume->data.path);
 	volume->meta.bytes = replica_size_of_metadata(volume->bytes);
 	volume->meta.may_overwrite = g_strv_contains(overwrite, volume->meta.path);
+	/* For ferry convert, the external metadata of a volume that is lost is evidence too. */
 	if (!rebuild->state.exists && !volume->data.may_overwrite &&
-	    access(volume->data.path, F_OK) == 0)
+	    (access(volume->data.path, F_OK) == 0 || rebuild->only_volumes))
 		volume->history = read_metadata(rebuild, volume, "get-gi");
 	return 0;
 }
@@ -664,6 +681,7 @@ static int load(struct rebuild *rebuild, const char *resource, struct json_objec
 	rebuild->resync_discards = strstr(snapshot, "rs-discard-granularity") != NULL;
 	rebuild->id_is_unique = json_get_bool(args, "id_is_unique");
 	rebuild->config_only = json_get_bool(args, "config_only");
+	rebuild->only_volumes = (uint64_t)json_get_number(args, "only_volumes");
 	rebuild->overwrite = g_strsplit(json_get_string(args, "overwrite"), ",", 0);
 	if (r == 0)
 		r = drbd_files_parse(snapshot, resource, g_get_host_name(), rebuild->deadline,
@@ -704,7 +722,7 @@ static int provide_volumes(struct json_object *args, struct json_object *reply,
 	if (lock < 0)
 		return lock;
 	r = load(&rebuild, resource, args, err);
-	if (r == 0 && drbd_conf_has_quorum(&rebuild.conf)) {
+	if (r == 0 && (drbd_conf_has_quorum(&rebuild.conf) || rebuild.only_volumes)) {
 		json_add_bool(reply, "diverged",
 			      has_diverged(&rebuild, json_get_string(args, "history")));
 		json_add_bool(reply, "unreadable", is_unreadable(&rebuild));

@@ -139,6 +139,14 @@ int lvm_add_tag(const char *lv, const char *id, struct ferry_deadline deadline,
 	return RUN(deadline, NULL, err, "lvchange", tag, lv);
 }
 
+int lvm_remove_tag(const char *lv, const char *id, struct ferry_deadline deadline,
+		   struct ferry_error *err)
+{
+	g_autofree char *tag = g_strconcat("--deltag=ferry-", id, NULL);
+
+	return RUN(deadline, NULL, err, "lvchange", tag, lv);
+}
+
 int lvm_create(const char *lv, const char *pool, uint64_t bytes, const char *id,
 	       struct ferry_deadline deadline, struct ferry_error *err)
 {

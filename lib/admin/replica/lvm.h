@@ -12,6 +12,8 @@
 #include "lib/util/error.h"
 #include "lib/util/ids.h"
 
+#define LVM_UUID_SIZE 39 /* with its hyphens and a NUL */
+
 /*
  * Run PROGRAM, such as lvs. Each row has the FIELDS separated by spaces, with sizes in bytes. The
  * caller frees *RET_ROWS.
@@ -53,6 +55,10 @@ int lvm_find_volume(const char *path, struct ferry_deadline deadline, struct lvm
 /* Give LV the tag of ID too. */
 int lvm_add_tag(const char *lv, const char *id, struct ferry_deadline deadline,
 		struct ferry_error *err);
+
+/* Take the tag of ID from LV, if it has it. */
+int lvm_remove_tag(const char *lv, const char *id, struct ferry_deadline deadline,
+		   struct ferry_error *err);
 
 /* Create LV with the tag of ID, in the thin POOL unless that is "". LVM rounds BYTES up. */
 int lvm_create(const char *lv, const char *pool, uint64_t bytes, const char *id,

@@ -20,13 +20,10 @@ lose_volume() {
 			oflag=direct status=none' &&
 		wait_until "its release" 60 on "$1" 'lvremove -q -y vg0/vm1-drbd0' >/dev/null
 }
-qemu_pid() { on node1 'cat /run/libvirt/qemu/vm1.pid'; }
-written() { on node1 'virsh -q domblkstat vm1 vda' | awk '$2 == "wr_req" { print $3 }'; }
-has_written() { [ "$(written)" -gt "$1" ]; }
 # check_images WHAT
 check_images() {
-	is "$1: the guest has not been restarted" "$(qemu_pid)" "$pid"
-	ok "$1: it writes" wait_until "a write" 30 has_written "$(written)"
+	is "$1: the guest has not been restarted" "$(qemu_pid node1 vm1)" "$pid"
+	ok "$1: it writes" await_writes node1 vm1
 	ok "$1: to images" prints "^${IMAGES}[^ ]* $IMAGES" guest_disks node1 vm1
 }
 # check_abort WHAT
@@ -44,34 +41,40 @@ check_recovery() {
 	must "$1: it moves back" on -t 300 node2 'ferry migrate vm1 node1'
 	ok "$1: it has kept its memory" eval 'witness_ticks vg0 5 && witness_since vg0 "$since"'
 	is "$1: its data are intact" "$(sum_data /dev/mapper/ferry-vm1-1)" "$data"
-	ok "$1: the replicas are identical" replicas_are_equal
+	ok "$1: the replicas are identical" has_equal_replicas vm1 node1
 }
-replicas_are_equal() {
-	on node1 'virsh -q suspend vm1' && sums1=$(replica_sums node1 vm1) &&
-		sums2=$(replica_sums node2 vm1) && on node1 'virsh -q resume vm1' &&
-		[ "${sums1:?}" = "$sums2" ]
+# sum_data PATH [NODE]
+sum_data() {
+	on "${2:-node1}" "dd if=$1 of=/run/data bs=1M count=8 iflag=direct status=none &&
+		md5sum </run/data"
 }
-sum_data() { on node1 "dd if=$1 bs=1M count=8 iflag=direct status=none | md5sum"; }
 sum_image() {
 	on node1 "qemu-img convert -U $(guest_disks node1 vm1 | cut -d' ' -f2) /var/tmp/data.raw" &&
 		sum_data /var/tmp/data.raw
 }
 fill_data() {
 	on node1 "head -c 8M /dev/urandom | dd of=$1 bs=1M iflag=fullblock oflag=direct status=none"
-	data=$(sum_data "$1")
+	data=$(sum_data "$1") || bail_out "cannot read $1"
 }
+# failed_disk_error RESOURCE NODE
 failed_disk_error() {
-	echo "error: the disk of $1 has failed on node1; repair it, and run there:" \
+	echo "error: the disk of $1 has failed on $2; repair it, and run there:" \
 		"drbdadm attach $1 (1)"
 }
 delete_volumes() { on_each "$NODES" 'lvremove -q -y vg0' >/dev/null; }
 
-pid=$(qemu_pid)
+pid=$(qemu_pid node1 vm1) || bail_out "the guest does not run"
 before=$(guest_disks node1 vm1)
-must "killed before the switch" convert_killed node1 copy-begin vm1
+inject node1 ferry copy-begin stop
+convert_error node1 vm1 >"$FERRY_LAB_DIR/first-run" &
+first_run=$!
+must "the copy begins" wait_until "that" 120 injected node1 ferry copy-begin
 must "the volume is lost" lose_volume node1
-is "the guest is not switched to a failed disk" "$(convert_error node1 vm1)" \
-	"$(failed_disk_error vm1)"
+continue_helper node1 ferry
+wait $first_run
+is "the guest is not switched to a failed disk" "$(cat "$FERRY_LAB_DIR/first-run")" \
+	"$(failed_disk_error vm1 node1)"
+is "nor by the next run" "$(convert_error node1 vm1)" "$(failed_disk_error vm1 node1)"
 check_abort "before the switch"
 is "it is on its originals" "$(guest_disks node1 vm1)" "$before"
 
@@ -79,6 +82,8 @@ for node in node1 node2; do
 	must "killed after the switch" convert_killed node1 sync-begin vm1
 	fill_data /dev/mapper/ferry-vm1-1
 	must "the volume of $node is lost" lose_volume $node
+	[ $node = node1 ] || is "the peer's failed disk is named" "$(convert_error node1 vm1)" \
+		"$(failed_disk_error vm1 node2)"
 	check_abort "lost on $node"
 	is "lost on $node: the image has the data" "$(sum_image)" "$data"
 done
@@ -90,6 +95,13 @@ for event in sync-begin configured; do
 	witness_ticks vg0 5
 	since=$(now_ms)
 	must "$event: the volume is lost" lose_volume node1
+	# Once the resources exist, Pacemaker's probe has restored the policy.
+	if [ $event = sync-begin ]; then
+		on node1 'rm /run/ferry/drbd/vm1.*'
+		must "$event: killed again" convert_killed node1 options-restored vm1
+		ok "$event: the fencing policy is in force" \
+			prints 'fencing.*resource-and-stonith' on node1 'drbdsetup show vm1'
+	fi
 	ferry node1 convert vm1
 	expect_result "$event: the conversion finishes" 0 "failed on node1.*run: ferry repair vm1"
 	check_recovery $event
@@ -99,7 +111,7 @@ done
 
 must "convert" convert_guest node1 vm1
 fill_data /dev/mapper/ferry-vm1-1
-pid=$(qemu_pid)
+pid=$(qemu_pid node1 vm1) || bail_out "the guest does not run"
 must "--to-plain, killed between two disks" convert_killed node1 pivoted vm1 --to-plain
 must "--to-plain: the volume is lost" lose_volume node1
 must "--to-plain finishes" convert_guest node1 vm1 --to-plain
@@ -113,32 +125,37 @@ fill_data /dev/mapper/ferry-vm1-1
 must "reboot: the volume is lost" lose_volume node1
 witness_ticks vg0 5
 admin_on node2
-on node1 sync
-admin 'crm_attribute -n maintenance-mode -v true'
-lose_power node1
-last=$(witness_now vg0 | cut -d' ' -f2)
-admin 'stonith_admin --confirm node1; crm_attribute -n maintenance-mode -D' >/dev/null
-rejoin node1 >/dev/null && ssh_up
+crash_and_rejoin node1
+on node2 'pkill -x sshd'
 ferry node1 convert vm1
-expect_result "reboot: the lost volume is named" 5 "/dev/vg0/vm1-drbd0"
-size=$(on node2 'lvs --noheadings --units b -o size vg0/vm1-drbd0')
-slots=
-[ "${FERRY_LAB_DRBD:-}" = 8 ] || ! lab_has_drbd9 || slots=--max-peers=3
-must "reboot: it is created again" on node1 "lvcreate -qy -n vm1-drbd0 -L $size vg0 &&
-	drbdadm create-md --force $slots vm1/0"
-on node2 'drbdadm disconnect vm1 && pkill -x sshd'
-ferry node1 convert vm1
-expect_result "reboot: without the peer, force is not advised" 1 "only a peer has the guest's data"
+expect_result "reboot: the peer is needed" 1 "node1 lacks /dev/vg0/vm1-drbd0: .*node2"
+none "reboot: without it, nothing is created" matching drbd0 on node1 lvs
 ssh_up
+must "reboot: killed while it is created again" convert_killed node1 volume-created vm1
+must "reboot: and once it has metadata" convert_killed node1 metadata-created vm1
 must "reboot: killed again" convert_killed node1 xml-distributed vm1
-ok "reboot: the volume has the guest's last write" test "$last" -le \
+ok "reboot: the volume has the guest's last write" test "$last_write" -le \
 	"$(on node1 'od -An -tu4 -j520 -N4 /dev/vg0/vm1-drbd0' | tr -d ' ')"
 must "reboot: the conversion finishes" convert_guest node1 vm1
 must "reboot: the guest is protected" wait_until "that" 120 is_protected vm1 node1
 is "reboot: its data are intact" "$(sum_data /dev/mapper/ferry-vm1-1)" "$data"
 must "reboot: --to-plain" convert_guest node1 vm1 --to-plain
 delete_volumes
-admin_on node1
+
+must "a new disk: killed once the resources exist" convert_killed node1 configured vm1
+fill_data /dev/mapper/ferry-vm1-1
+crash_and_rejoin node1
+must "a new disk: the volume group is gone" on node1 'vgremove -qy vg0'
+ferry node1 convert vm1
+expect_result "a new disk: it is asked for" 1 "no volume group vg0; create it with vgcreate .this"
+on node1 'vgcreate -q vg0 /dev/ubdc' >/dev/null
+must "a new disk: the conversion finishes" convert_guest node1 vm1
+must "a new disk: the guest runs" wait_until "that" 180 eval 'is_on vm1 node1 || is_on vm1 node2'
+must "a new disk: it is protected" wait_until "that" 120 is_protected vm1 "$(locate_resource vm1)"
+is_on vm1 node1 || must "a new disk: it moves back" on -t 300 node2 'ferry migrate vm1 node1'
+is "a new disk: its data are intact" "$(sum_data /dev/mapper/ferry-vm1-1)" "$data"
+must "a new disk: --to-plain" convert_guest node1 vm1 --to-plain
+delete_volumes
 
 # In place, the lost volume was the guest's own, so there is nothing to go back to.
 put node1 "$FERRY_LAB_DIR/bin/witness.bin" /tmp/witness.bin
@@ -148,6 +165,36 @@ on node1 "set -e; virsh -q destroy vm1; virsh -q undefine vm1
 fill_data /dev/vg0/data
 guest_xml vm1 none |
 	plain_define node1 "$(plain_disk vda raw /dev/vg0/root; plain_disk vdb raw /dev/vg0/data)"
+must "in place, reboot: the guest starts" on -t 120 node1 'virsh -q start vm1'
+must "in place, reboot: killed once the peer has the data" \
+	convert_killed node1 xml-distributed vm1 --in-place
+crash_and_rejoin node1
+must "in place, reboot: a volume is gone" on node1 'lvremove -qy vg0/vm1-drbd1'
+on node1 'lvcreate -qy -L 8M -n data vg0' >/dev/null
+ferry node1 convert vm1 --abort
+expect_result "in place, reboot: another volume has its name" 1 "vg0/data is not the volume that"
+on node1 'lvremove -qy vg0/data' >/dev/null
+on node2 'drbdadm pause-sync vm1'
+ferry node1 convert vm1 --abort
+expect_result "in place, reboot: its resync is awaited" 1 "volume 1 .*wait for its resync"
+on node2 'drbdadm resume-sync vm1'
+must "in place, reboot: it gets its data" wait_until "that" 120 redundant vm1
+must "in place, reboot: --abort" convert_guest node1 vm1 --abort
+is "in place, reboot: the guest has its data again" "$(sum_data /dev/vg0/data)" "$data"
+none "in place, reboot: nothing else is left" convert_leftovers vm1
+admin_on node1
+
+must "last copy: killed once the peer has the data" \
+	convert_killed node1 xml-distributed vm1 --in-place
+must "last copy: the abort is killed" convert_killed node1 released vm1 --abort
+must "last copy: a volume is gone" on node1 'drbdadm detach vm1/1 && lvremove -qy vg0/data'
+ferry node1 convert vm1 --abort
+expect_result "last copy: the abort finishes" 0 "vm1 are kept on all nodes"
+is "last copy: the peer still has it" "$(sum_data /dev/vg0/vm1-drbd1 node2)" "$data"
+on_each "$NODES" 'lvremove -qy --select "lv_name=~^vm1-"' >/dev/null
+on node1 'lvcreate -qy -L 8M -n data vg0' >/dev/null
+fill_data /dev/vg0/data
+
 must "in place: the guest starts" on -t 120 node1 'virsh -q start vm1'
 must "in place: killed once the peer has the data" \
 	convert_killed node1 xml-distributed vm1 --in-place
@@ -167,8 +214,47 @@ must "--no-wait: killed" convert_killed node1 sync-begin vm2 --no-wait --bandwid
 must "--no-wait: a disk fails before the peer has its data" \
 	on node1 'drbdadm pause-sync vm2 && drbdadm detach --force vm2/1'
 is "--no-wait: that is reported" "$(convert_error node1 vm2 --no-wait)" \
-	"$(failed_disk_error vm2)"
+	"$(failed_disk_error vm2 node1)"
 none "--no-wait: no resources are added" matching 'id="vm2"' admin 'cibadmin -Q -o resources'
+
+# stop_and_lose VM: stop it and its DRBD on node1, and delete its second volume there
+stop_and_lose() {
+	on node1 "virsh -q destroy $1 && dmsetup remove --retry ferry-$1-0 ferry-$1-1 &&
+		drbdadm down $1 && lvremove -qy vg0/$1-drbd1" >/dev/null
+}
+must "--no-wait: that volume is deleted" stop_and_lose vm2
+ferry node1 convert vm2 --no-wait
+expect_result "--no-wait: the only copy is not replaced" 1 "lacks /dev/vg0/vm2-drbd1: no peer has"
+none "--no-wait: no volume is created" matching vm2-drbd1 on node1 lvs
+
+on node1 "qemu-img create -q -f qcow2 $IMAGES/third.qcow2 8M"
+must "outdated: a third guest" \
+	plain_witness node1 vm3 16 "$(plain_disk vdb qcow2 "$IMAGES/third.qcow2")"
+must "outdated: killed" convert_killed node1 sync-begin vm3
+fill_data /dev/mapper/ferry-vm3-1
+must "outdated: the peer goes away" on node2 'drbdadm disconnect --force vm3'
+must "outdated: the guest writes on" await_writes node1 vm3 5
+must "outdated: a volume is deleted" stop_and_lose vm3
+is "outdated: the peer does not know it" "$(on node2 'drbdadm dstate vm3/1' | cut -d/ -f1)" UpToDate
+ferry node1 convert vm3
+expect_result "outdated: its copy is not taken" 1 "lacks /dev/vg0/vm3-drbd1: no peer has"
+none "outdated: no volume is created" matching vm3-drbd1 on node1 lvs
+
+# Keep the peer's data, as doc/howto/convert.md describes.
+size=$(on node2 'lvs --noheadings --units b -o size vg0/vm3-drbd1')
+slots=
+[ "${FERRY_LAB_DRBD:-}" = 8 ] || ! lab_has_drbd9 || slots=--max-peers=3
+on_each "$NODES" 'drbdadm down vm3'
+must "by hand: it is created again" on node1 "lvcreate -qy -n vm3-drbd1 -L $size vg0 &&
+	drbdadm create-md --force $slots vm3"
+on node2 'pkill -x sshd'
+ferry node1 convert vm3
+expect_result "by hand: force is not advised here" 1 "only a peer has the guest's data"
+ssh_up
+must "by hand: the peer is chosen" \
+	on node2 'drbdadm up vm3 && drbdadm primary --force vm3 && drbdadm secondary vm3'
+must "by hand: the conversion goes on" convert_killed node1 xml-distributed vm3
+is "by hand: the volume has the peer's data" "$(sum_data /dev/vg0/vm3-drbd1)" "$data"
 
 ok "never two Primaries" never_two_primaries vm1
 ok "DRBD has seen no split brain" no_split_brain

@@ -275,7 +275,7 @@ static void run_lvm(const char *const *argv)
 {
 	if (g_str_equal(argv[0], "lvextend"))
 		world.grown = true;
-	else
+	else if (g_str_equal(argv[0], "lvrename"))
 		world.renamed[g_str_has_suffix(argv[2], "1")] = strstr(argv[2], "drbd");
 }
 
