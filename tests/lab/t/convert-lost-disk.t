@@ -176,7 +176,7 @@ expect_result "in place, reboot: another volume has its name" 1 "vg0/data is not
 on node1 'lvremove -qy vg0/data' >/dev/null
 on node2 'drbdadm pause-sync vm1'
 ferry node1 convert vm1 --abort
-expect_result "in place, reboot: its resync is awaited" 1 "volume 1 .*wait for its resync"
+expect_result "in place, reboot: its resync is awaited" 1 "not UpToDate.*wait for its resync"
 on node2 'drbdadm resume-sync vm1'
 must "in place, reboot: it gets its data" wait_until "that" 120 redundant vm1
 must "in place, reboot: --abort" convert_guest node1 vm1 --abort
