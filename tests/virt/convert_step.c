@@ -182,6 +182,14 @@ WRAP(int, attach_drbd, const struct conversion *conv, const struct convert_opts 
 	return 0;
 }
 
+/* There is no LVM here. */
+WRAP(int, find_missing_volumes, const struct conversion *conv, struct ferry_deadline deadline,
+     unsigned int *ret_volumes, GString *paths, struct ferry_error *err)
+{
+	*ret_volumes = 0;
+	return 0;
+}
+
 WRAP(int, guest_register, struct virt_dom *dom, const struct guest_ctx *ctx,
      struct ferry_error *err)
 {

@@ -15,7 +15,7 @@ dist_check_SCRIPTS += tests/virt/convert.t
 check_PROGRAMS += tests/virt/convert_step
 tests_virt_convert_step_LDFLAGS = $(call wrap, \
 	attach_drbd blockdev_written drbd_agent_promote drbd_agent_start drbd_agent_stop \
-	domxml_check_gated drbd_conf_load drbd_load_module \
+	domxml_check_gated drbd_conf_load drbd_load_module find_missing_volumes \
 	drbd_module_major drbd_wait forget_replica gate_close gate_firmware_save \
 	gate_firmware_read gate_open guest_register node_call run_checked virt_restore_file \
 	virt_save_file virt_undefine drbd_get_state gate_find_owner replica_create_metadata \

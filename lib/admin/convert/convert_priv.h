@@ -57,7 +57,7 @@ int in_place_check_current(struct conversion *conv, const struct local_domain *g
 /* Put the guest back on its logical volumes. Leaves the DRBD resource, which is outdated then. */
 int in_place_revert(void *data, struct ferry_error *err);
 
-/* After the guest has been put back: 1 if it has all of its logical volumes, else 0 or -errno. */
+/* After the guest has been put back: 1 if its logical volumes are all intact, else 0 or -errno. */
 int in_place_has_volumes(const struct conversion *conv, struct ferry_deadline deadline,
 			 struct ferry_error *err);
 
@@ -135,6 +135,10 @@ int distribute_xml(const struct conversion *conv, const struct convert_opts *opt
  */
 int release_guest(struct conversion *conv, const struct local_domain *guest,
 		  const struct convert_opts *opts, struct ferry_error *err);
+
+/* Like convert_remove_replica() in an abort, but all logical volumes stay. */
+int remove_replica_but_volumes(const struct conversion *conv, struct ferry_deadline deadline,
+			       struct ferry_error *err);
 
 /* resources.c */
 
@@ -242,13 +246,16 @@ int save_stopped_firmware(const struct conversion *conv, const struct local_doma
 
 /* lost.c */
 
+/* Get a bit for each volume that this node lacks, and append their paths to PATHS. */
+int find_missing_volumes(const struct conversion *conv, struct ferry_deadline deadline,
+			 unsigned int *ret_volumes, GString *paths, struct ferry_error *err);
+
 /*
- * Create the volumes again that this node has lost, if a peer has a complete copy of them. That
- * takes DRBD down here, where it must not be Primary. The new volumes are Inconsistent, and have
- * the tag of the replica.
+ * Create those VOLUMES, provided that a peer has a complete copy of them. DRBD must be down here,
+ * and up on the peers. The new volumes are Inconsistent, and have the tag of the replica.
  */
-int replace_lost_volumes(const struct conversion *conv, struct ferry_deadline deadline,
-			 struct ferry_error *err);
+int create_volumes_again(const struct conversion *conv, unsigned int volumes,
+			 struct ferry_deadline deadline, struct ferry_error *err);
 
 /* drbd.c */
 

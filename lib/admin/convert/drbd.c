@@ -268,13 +268,35 @@ int check_fit_for_switch(const struct conversion *conv, struct ferry_deadline de
 	return report_failed_disk(conv, conv->node, err);
 }
 
+static int replace_lost_volumes(const struct conversion *conv, const struct drbd_agent_opts *disk,
+				struct ferry_error *err)
+{
+	g_autoptr(GString) paths = g_string_new(NULL);
+	unsigned int missing;
+	int r = find_missing_volumes(conv, disk->deadline, &missing, paths, err);
+
+	if (r < 0 || !missing)
+		return r;
+	r = drbd_agent_stop(disk, err);
+	if (r == 0)
+		r = create_on_peers(conv, disk->deadline, err);
+	if (r == 0)
+		r = create_volumes_again(conv, missing, disk->deadline, err);
+	if (r < 0)
+		return error_wrap(err, r, "%s lacks %s", conv->node, paths->str);
+	log_warning("%s had lost %s; that is created again, and gets the data that a peer had "
+		    "when DRBD was last connected",
+		    conv->node, paths->str);
+	return 0;
+}
+
 int start_drbd(const struct conversion *conv, const struct drbd_state *state,
 	       const struct drbd_agent_opts *disk, struct ferry_error *err)
 {
 	const bool may_have_data = conv->step != CONVERT_PREPARE || guest_uses_drbd(conv);
 
 	if (conv->has_replica && may_have_data && (!state->exists || has_failed_disk(state))) {
-		const int r = replace_lost_volumes(conv, disk->deadline, err);
+		const int r = replace_lost_volumes(conv, disk, err);
 
 		if (r < 0)
 			return r;

@@ -76,6 +76,12 @@ static int find_by_path(const char *path, struct ferry_deadline deadline, struct
 	return find_volume(selection, deadline, ret_volume, err);
 }
 
+/* Whether VOLUME, which has the name of DISK, is that one. The name is free during a conversion. */
+static bool is_same_volume(const struct convert_disk *disk, const struct volume *volume)
+{
+	return !disk->lv_uuid[0] || strcmp(disk->lv_uuid, volume->uuid) == 0;
+}
+
 /* Planning */
 
 static int refuse(const struct conversion *conv, const struct convert_disk *disk,
@@ -397,7 +403,6 @@ static int prepare_volume(struct conversion *conv, unsigned int i, struct ferry_
 {
 	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
 	const uint64_t needed = replica_device_bytes(&conv->replica, i);
-	const char *uuid = conv->disks[i].lv_uuid;
 	g_autofree char *size = g_strdup_printf("--size=%" PRIu64 "b", needed);
 	struct volume volume = { .bytes = 0 };
 	int r = find_by_name(names.new, deadline, &volume, err);
@@ -407,8 +412,7 @@ static int prepare_volume(struct conversion *conv, unsigned int i, struct ferry_
 	r = find_by_name(names.old, deadline, &volume, err);
 	if (r < 0 || (r == 0 && is_detached(conv, i, deadline)))
 		return r;
-	/* The name is free once the volume is renamed. An abort gives it to any replacement. */
-	if (r > 0 && !conv->to_plain && uuid[0] && strcmp(uuid, volume.uuid) != 0)
+	if (r > 0 && !is_same_volume(&conv->disks[i], &volume))
 		return error_fail(err, ESTALE, "%s is not the volume that %s had; %s", names.old,
 				  conv->domain,
 				  conv->step == CONVERT_FINISH ? "rename it, and run this again"
@@ -456,12 +460,21 @@ static int rename_volume(struct conversion *conv, unsigned int i, struct ferry_d
 	return r;
 }
 
-/* Rename a volume back. If it replaces a lost one, it has a tag, by which it would be deleted. */
-static int give_back(const struct conversion *conv, const struct names *names,
+/*
+ * Rename VOLUME back to that of DISK. If it replaces a lost one, it has another UUID, and a tag by
+ * which it would be deleted.
+ */
+static int give_back(struct conversion *conv, struct convert_disk *disk,
+		     const struct volume *volume, const struct names *names,
 		     struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const int r = lvm_remove_tag(names->new, conv->replica.id, deadline, err);
+	int r;
 
+	strcpy(disk->lv_uuid, volume->uuid);
+	r = journal_write(conv, err);
+	if (r < 0)
+		return r;
+	r = lvm_remove_tag(names->new, conv->replica.id, deadline, err);
 	if (r < 0)
 		return r;
 	return RUN(deadline, NULL, err, "lvrename", names->new, names->old);
@@ -478,7 +491,7 @@ static int revert_volume(struct conversion *conv, unsigned int i, struct ferry_d
 	if (conv->step == CONVERT_FINISH)
 		r = find_by_name(names.new, deadline, &volume, err);
 	if (r > 0)
-		r = give_back(conv, &names, deadline, err);
+		r = give_back(conv, &conv->disks[i], &volume, &names, deadline, err);
 	if (r < 0)
 		return r;
 	if (is_own_link(names.link, &conv->disks[i]))
@@ -768,13 +781,16 @@ int in_place_revert(void *data, struct ferry_error *err)
 int in_place_has_volumes(const struct conversion *conv, struct ferry_deadline deadline,
 			 struct ferry_error *err)
 {
-	int r = 1;
-
-	for (unsigned int i = 0; r > 0 && i < conv->ndisks; i++) {
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		ferry_cleanup(names_clear) struct names names = get_names(conv, i);
-		struct volume volume;
+		struct volume volume = { .bytes = 0 };
+		const int r = find_by_name(names.old, deadline, &volume, err);
+		const char health = volume.attributes[8]; /* see lv_attr in lvs(8) */
 
-		r = find_by_name(names.old, deadline, &volume, err);
+		if (r <= 0)
+			return r;
+		if (!is_same_volume(&conv->disks[i], &volume) || (health && strchr("pFX", health)))
+			return 0;
 	}
-	return r;
+	return 1;
 }

@@ -10,7 +10,6 @@
 #include "lib/admin/convert/convert_priv.h"
 #include "lib/admin/repair/ops.h"
 #include "lib/admin/replica/lvm.h"
-#include "lib/util/log.h"
 
 #define POLL_MS 1000
 
@@ -19,17 +18,38 @@ static int is_missing(const struct conversion *conv, unsigned int i, struct ferr
 		      struct ferry_error *err)
 {
 	g_autofree char *lv = replica_lv(&conv->replica, i);
-	g_autofree char *path = g_strconcat("/dev/", lv, NULL), *original = NULL;
-	struct lvm_volume volume;
+	g_autofree char *path = g_strconcat("/dev/", lv, NULL), *selection = NULL;
+	const struct convert_disk *disk = &conv->disks[i];
+	g_auto(GStrv) uuids = NULL;
 	int r;
 
 	if (access(path, F_OK) == 0)
 		return 0;
 	if (i >= conv->replica.nkept)
 		return 1;
-	original = g_strdup_printf("/dev/%s/%s", conv->replica.vg, conv->disks[i].lv);
-	r = lvm_find_volume(original, deadline, &volume, err);
-	return r < 0 ? r : r == 0;
+	selection = g_strdup_printf("lv_full_name=\"%s/%s\"", conv->replica.vg, disk->lv);
+	r = lvm_report("lvs", "lv_uuid", selection, deadline, &uuids, err);
+	if (r < 0)
+		return r;
+	return !uuids[0] || (disk->lv_uuid[0] && strcmp(uuids[0], disk->lv_uuid) != 0);
+}
+
+int find_missing_volumes(const struct conversion *conv, struct ferry_deadline deadline,
+			 unsigned int *ret_volumes, GString *paths, struct ferry_error *err)
+{
+	*ret_volumes = 0;
+	for (unsigned int i = 0; i < conv->replica.nvolumes; i++) {
+		g_autofree char *lv = replica_lv(&conv->replica, i);
+		const int r = is_missing(conv, i, deadline, err);
+
+		if (r < 0)
+			return r;
+		if (r == 0)
+			continue;
+		g_string_append_printf(paths, "%s/dev/%s", *ret_volumes ? ", " : "", lv);
+		*ret_volumes |= 1U << i;
+	}
+	return 0;
 }
 
 static bool is_complete(const struct drbd_state *state, unsigned int volumes)
@@ -86,7 +106,7 @@ static int describe_source(const struct conversion *conv, const char *peer, unsi
 	return error_fail(err, ETIMEDOUT, "DRBD on %s has not noticed that it is down here", peer);
 }
 
-/* Likewise, but 0 also if any metadata on this node shows that PEER has missed writes. */
+/* Likewise, but 0 also if metadata on this node shows missed writes, or cannot be read. */
 static int try_source(const struct conversion *conv, const char *peer, unsigned int volumes,
 		      struct json_object *args, struct ferry_deadline deadline,
 		      struct ferry_error *err)
@@ -97,23 +117,18 @@ static int try_source(const struct conversion *conv, const char *peer, unsigned 
 	if (r <= 0)
 		return r;
 	r = node_call(NULL, &repair_op_volumes, args, deadline, &plan, err);
-	return r < 0 ? r : !json_get_bool(plan, "diverged");
+	return r < 0 ? r : !json_get_bool(plan, "diverged") && !json_get_bool(plan, "unreadable");
 }
 
-/* Create the VOLUMES like those of a peer that has their data, and give them empty metadata. */
-static int create_again(const struct conversion *conv, unsigned int volumes,
-			struct ferry_deadline deadline, struct ferry_error *err)
+int create_volumes_again(const struct conversion *conv, unsigned int volumes,
+			 struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const struct drbd_agent_opts disk = { .resource = conv->resource, .deadline = deadline };
 	g_autofree char *config = replica_format_config(&conv->replica, drbd_module_major());
 	json_auto struct json_object *args =
 		JSON_STRINGS({ "resource", conv->resource }, { "id", conv->replica.id },
 			     { "snapshot", config });
-	int r = drbd_agent_stop(&disk, err);
+	int r = 0;
 
-	if (r < 0)
-		return r;
-	r = create_on_peers(conv, deadline, err);
 	json_add_bool(args, "id_is_unique", true);
 	json_add_int(args, "only_volumes", volumes);
 	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
@@ -126,33 +141,4 @@ static int create_again(const struct conversion *conv, unsigned int volumes,
 				  "fails\" in doc/howto/convert.md");
 	json_add_bool(args, "apply", true);
 	return node_call(NULL, &repair_op_volumes, args, deadline, NULL, err);
-}
-
-int replace_lost_volumes(const struct conversion *conv, struct ferry_deadline deadline,
-			 struct ferry_error *err)
-{
-	g_autoptr(GString) names = g_string_new(NULL);
-	unsigned int missing = 0;
-	int r;
-
-	for (unsigned int i = 0; i < conv->replica.nvolumes; i++) {
-		g_autofree char *lv = replica_lv(&conv->replica, i);
-
-		r = is_missing(conv, i, deadline, err);
-		if (r < 0)
-			return r;
-		if (r == 0)
-			continue;
-		g_string_append_printf(names, "%s/dev/%s", missing ? ", " : "", lv);
-		missing |= 1U << i;
-	}
-	if (!missing)
-		return 0;
-	r = create_again(conv, missing, deadline, err);
-	if (r < 0)
-		return error_wrap(err, r, "%s lacks %s", conv->node, names->str);
-	log_warning("%s had lost %s; that is created again, and gets the data that a peer had "
-		    "when DRBD was last connected",
-		    conv->node, names->str);
-	return 0;
 }

@@ -121,15 +121,30 @@ int release_guest(struct conversion *conv, const struct local_domain *guest,
 	return node_call(NULL, &definition_op_release, args, opts->deadline, NULL, err);
 }
 
-int convert_remove_replica(const struct conversion *conv, bool skip_lost,
-			   struct ferry_deadline deadline, struct ferry_error *err)
+static int remove_on_all(const struct conversion *conv, bool keep_volumes, bool skip_lost,
+			 struct ferry_deadline deadline, struct ferry_error *err)
 {
 	json_auto struct json_object *args =
 		JSON_STRINGS({ "resource", conv->resource },
 			     { "id", conv->has_replica ? conv->replica.id : "" });
-	int r = node_call(NULL, &replica_op_remove, args, deadline, NULL, err);
+	int r;
 
+	if (keep_volumes)
+		json_add_bool(args, "keep_volumes", true);
+	r = node_call(NULL, &replica_op_remove, args, deadline, NULL, err);
 	if (r < 0)
 		return r;
 	return clean_peers(conv, &replica_op_remove, args, skip_lost, deadline, err);
+}
+
+int convert_remove_replica(const struct conversion *conv, bool skip_lost,
+			   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	return remove_on_all(conv, false, skip_lost, deadline, err);
+}
+
+int remove_replica_but_volumes(const struct conversion *conv, struct ferry_deadline deadline,
+			       struct ferry_error *err)
+{
+	return remove_on_all(conv, true, true, deadline, err);
 }

@@ -140,7 +140,6 @@ static int remove_drbd(void *data, struct ferry_error *err)
 static int remove_drbd_in_place(void *data, struct ferry_error *err)
 {
 	struct convert_job *job = data;
-	g_autofree struct conversion *without_volumes = g_memdup2(job->conv, sizeof *job->conv);
 	const int r = in_place_has_volumes(job->conv, job->opts->deadline, err);
 
 	if (r != 0)
@@ -148,8 +147,7 @@ static int remove_drbd_in_place(void *data, struct ferry_error *err)
 	log_warning("%s lacks one of its logical volumes, so those of DRBD resource %s are kept on "
 		    "all nodes; delete them with lvremove if you do not need their data",
 		    job->conv->domain, job->conv->resource);
-	without_volumes->has_replica = false;
-	return convert_remove_replica(without_volumes, true, job->opts->deadline, err);
+	return remove_replica_but_volumes(job->conv, job->opts->deadline, err);
 }
 
 const struct job_step to_plain_steps[] = {

@@ -207,17 +207,6 @@ static bool has_diverged(const struct rebuild *rebuild, const char *history)
 	return false;
 }
 
-/* Whether a stopped volume that is left as it is has no metadata that can be read. */
-static bool is_unreadable(const struct rebuild *rebuild)
-{
-	if (rebuild->state.exists || !rebuild->config_only || rebuild->conf.is_tiebreaker)
-		return false;
-	for (unsigned int i = 0; i < rebuild->conf.nvolumes; i++)
-		if (!rebuild->volumes[i].history && !is_deleted(rebuild, rebuild->volumes[i].data))
-			return true;
-	return false;
-}
-
 /* Returns 1 if DEVICE has the tag of this resource, else 0 or -errno. */
 static int is_ours(const struct rebuild *rebuild, const struct device *device, const char *suffix,
 		   struct ferry_error *err)
@@ -226,6 +215,32 @@ static int is_ours(const struct rebuild *rebuild, const struct device *device, c
 	const int r = query_lv(rebuild, device, suffix, "lv_tags", &tags, err);
 
 	return r < 0 ? r : tags && strstr(tags, rebuild->id);
+}
+
+/* Whether VOLUME has a device for metadata, which no interrupted rebuild has begun to erase. */
+static bool should_have_metadata(const struct rebuild *rebuild, const struct volume *volume)
+{
+	struct device data = volume->data;
+
+	parse_lv(&data);
+	return access(volume->meta.path[0] ? volume->meta.path : data.path, F_OK) == 0 &&
+	       is_ours(rebuild, &data, NEW_SUFFIX, NULL) <= 0;
+}
+
+/* Whether a stopped volume that is left as it is has no metadata that can be read. */
+static bool is_unreadable(const struct rebuild *rebuild)
+{
+	if (rebuild->state.exists || rebuild->conf.is_tiebreaker)
+		return false;
+	array_for_each (volume, rebuild->volumes, rebuild->conf.nvolumes) {
+		if (volume->history)
+			continue;
+		if (rebuild->config_only && !is_deleted(rebuild, volume->data))
+			return true;
+		if (rebuild->only_volumes && should_have_metadata(rebuild, volume))
+			return true;
+	}
+	return false;
 }
 
 static int refuse_device(const struct rebuild *rebuild, const struct device *device,

@@ -469,7 +469,7 @@ static int remove_replica(struct json_object *args, struct json_object *reply,
 	}
 	call_or_warn(statefile_remove, &creating, id);
 	/* A tiebreaker need not have LVM. */
-	if (!run_is_installed("lvs"))
+	if (!run_is_installed("lvs") || json_get_bool(args, "keep_volumes"))
 		return 0;
 	return lvm_delete_tagged(id, deadline, err);
 }

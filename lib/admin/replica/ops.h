@@ -23,7 +23,7 @@ extern const struct node_op replica_op_create;
 
 /*
  * Take "resource" down, and set its file aside. Given the "id" of a struct replica, delete the file
- * and the volumes instead, but only those that have this ID.
+ * and the volumes instead, but only those that have this ID, and none with "keep_volumes".
  */
 extern const struct node_op replica_op_remove;
 

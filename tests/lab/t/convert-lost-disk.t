@@ -187,12 +187,12 @@ admin_on node1
 must "last copy: killed once the peer has the data" \
 	convert_killed node1 xml-distributed vm1 --in-place
 must "last copy: the abort is killed" convert_killed node1 released vm1 --abort
-must "last copy: a volume is gone" on node1 'drbdadm detach vm1/1 && lvremove -qy vg0/data'
+must "last copy: a volume is replaced by an empty one" \
+	on node1 'drbdadm detach vm1/1 && lvremove -qy vg0/data && lvcreate -qy -L 8M -n data vg0'
 ferry node1 convert vm1 --abort
 expect_result "last copy: the abort finishes" 0 "vm1 are kept on all nodes"
 is "last copy: the peer still has it" "$(sum_data /dev/vg0/vm1-drbd1 node2)" "$data"
 on_each "$NODES" 'lvremove -qy --select "lv_name=~^vm1-"' >/dev/null
-on node1 'lvcreate -qy -L 8M -n data vg0' >/dev/null
 fill_data /dev/vg0/data
 
 must "in place: the guest starts" on -t 120 node1 'virsh -q start vm1'
@@ -240,21 +240,23 @@ ferry node1 convert vm3
 expect_result "outdated: its copy is not taken" 1 "lacks /dev/vg0/vm3-drbd1: no peer has"
 none "outdated: no volume is created" matching vm3-drbd1 on node1 lvs
 
-# Keep the peer's data, as doc/howto/convert.md describes.
+# Keep the first volume of node1 and the second of node2, as doc/howto/convert.md describes.
 size=$(on node2 'lvs --noheadings --units b -o size vg0/vm3-drbd1')
 slots=
 [ "${FERRY_LAB_DRBD:-}" = 8 ] || ! lab_has_drbd9 || slots=--max-peers=3
 on_each "$NODES" 'drbdadm down vm3'
+newer=$(sum_data /dev/vg0/vm3-drbd0) || bail_out "cannot read the first volume"
 must "by hand: it is created again" on node1 "lvcreate -qy -n vm3-drbd1 -L $size vg0 &&
-	drbdadm create-md --force $slots vm3"
+	drbdadm create-md --force $slots vm3/1"
 on node2 'pkill -x sshd'
 ferry node1 convert vm3
 expect_result "by hand: force is not advised here" 1 "only a peer has the guest's data"
 ssh_up
-must "by hand: the peer is chosen" \
-	on node2 'drbdadm up vm3 && drbdadm primary --force vm3 && drbdadm secondary vm3'
+must "by hand: the peer is chosen" on node2 'drbdadm up vm3 && drbdadm wait-connect vm3 &&
+	drbdadm primary --force vm3 && drbdadm secondary vm3'
 must "by hand: the conversion goes on" convert_killed node1 xml-distributed vm3
 is "by hand: the volume has the peer's data" "$(sum_data /dev/vg0/vm3-drbd1)" "$data"
+is "by hand: the peer has the other's" "$(sum_data /dev/vg0/vm3-drbd0 node2)" "$newer"
 
 ok "never two Primaries" never_two_primaries vm1
 ok "DRBD has seen no split brain" no_split_brain
