@@ -113,7 +113,7 @@ await_writes node1 vm1 5
 on node1 'virsh -q destroy vm1' >/dev/null
 last=$(counter_of "$image")
 ok "run again, it finishes" convert_guest node1 vm1 --to-plain
-is "and keeps the writes since the pivot" "$(counter_of "$(guest_disks node1 vm1)")" "$last_write"
+is "and keeps the writes since the pivot" "$(counter_of "$(guest_disks node1 vm1)")" "$last"
 for node in $NODES; do on "$node" 'lvremove -q -y vg0' >/dev/null; done
 
 ok "a stopped guest, killed during the copy" convert_killed node1 copy-begin vm1
