@@ -532,6 +532,8 @@ static int podman_undo_dump(const struct container *ct, struct ferry_error *err)
 	g_autoptr(GPtrArray) command = podman(ct);
 
 	remove_files(ct, ARGV(ROOTFS_FILES)); /* they may be truncated */
+	/* podman restores only after its cleanup, which may have failed on the full disk. */
+	PODMAN(ct, NULL, "container", "cleanup", ct->info.id);
 	command_add(command, "container", "restore", "--keep", ct->info.id, NULL);
 	return run_criu(ct, command, err);
 }
