@@ -104,6 +104,7 @@ libferry_a_SOURCES += \
 	lib/drbd/find.h \
 	lib/drbd/generation.c \
 	lib/drbd/generation.h \
+	lib/drbd/handler.c \
 	lib/drbd/hosts.c \
 	lib/drbd/hosts.h \
 	lib/drbd/metadata.c \

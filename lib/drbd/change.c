@@ -22,6 +22,7 @@
 #define WEAK_FENCING "dont-care|resource-only"
 #define RETRY_MS 200
 #define RESUME_SYNC_MS 5000 /* even after the deadline, or later resyncs would not start */
+#define HANDLER_END_MS 10000 /* another resource's handler may be stuck on a disk that hangs */
 #define PEER_DEMOTE_MS 5000 /* how long to wait for a peer's demotion to become visible */
 
 /* Absolute values of enum drbd_state_rv and enum drbd_ret_code in linux/drbd.h */
@@ -409,6 +410,30 @@ static void leave_primary(const struct drbd_state *state, bool force,
 			drbd_disconnect_peer(state->resource, peer, force, deadline, NULL);
 }
 
+/* One attempt of drbd_down(). DRBD 8.4 must get no answer from a handler once it is down. */
+static int try_down(const struct drbd_state *state, struct ferry_deadline deadline, int *ret_code,
+		    struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r;
+
+	if (drbd_module_major() != 8)
+		return run_drbdsetup("down", state->resource, deadline, ret_code, err);
+	/* "down" demotes too, but until then the loss of the peer would start a handler. */
+	if (state->role == DRBD_PRIMARY) {
+		r = run_on_minors(state, "secondary", deadline, ret_code, &cause);
+		if (r < 0 && *ret_code == KERNEL_DEVICE_IN_USE)
+			return error_copy_as(err, -r, &cause);
+	}
+	call_or_warn(drbd_end_fence_handlers, state->resource,
+		     deadline_min(deadline_half(deadline), HANDLER_END_MS));
+	r = run_drbdsetup("down", state->resource, deadline, ret_code, err);
+	/* A thread that was slow to call its handler may have been taken for that of another. */
+	if (r == 0)
+		drbd_end_fence_handlers(state->resource, deadline_in(0), NULL);
+	return r;
+}
+
 int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const struct ferry_deadline retry_deadline = deadline_reserve(deadline, 2, INT_MAX);
@@ -430,7 +455,7 @@ int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry
 	if (state.npeers > 1)
 		leave_primary(&state, false, retry_deadline);
 	/* The kernel refuses while udev or LVM scans a device, or during another state change. */
-	while ((r = run_drbdsetup("down", resource, deadline, &code, &cause)) < 0 && code != 0 &&
+	while ((r = try_down(&state, deadline, &code, &cause)) < 0 && code != 0 &&
 	       !deadline_passed(retry_deadline)) {
 		/*
 		 * A Primary of DRBD 9 refuses to release a peer whose disk has failed. Disconnect

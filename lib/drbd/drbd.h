@@ -111,6 +111,13 @@ int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_e
  */
 int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
 
+/*
+ * Kill the kernel's calls of the fence-peer handler for RESOURCE, which must not be Primary, and
+ * wait until the kernel has noticed. Returns 0 or -ETIMEDOUT.
+ */
+int drbd_end_fence_handlers(const char *resource, struct ferry_deadline deadline,
+			    struct ferry_error *err);
+
 /* Disconnect from PEER, and wait until the connection is StandAlone. Idempotent. */
 int drbd_make_standalone(const char *resource, const struct drbd_peer *peer,
 			 struct ferry_deadline deadline, struct ferry_error *err);
