@@ -533,7 +533,7 @@ static int podman_undo_dump(const struct container *ct, struct ferry_error *err)
 
 	remove_files(ct, ARGV(ROOTFS_FILES)); /* they may be truncated */
 	/* podman restores only after its cleanup, which may have failed on the full disk. */
-	PODMAN(ct, NULL, "container", "cleanup", ct->info.id);
+	call_or_warn(run_podman, ct, ARGV("container", "cleanup", ct->info.id));
 	command_add(command, "container", "restore", "--keep", ct->info.id, NULL);
 	return run_criu(ct, command, err);
 }
