@@ -371,9 +371,9 @@ tests_unit_admin_convert_test_faults_LDFLAGS = $(call wrap, \
 	attach_drbd await_connection await_replica blockdev_written check_replica_complete \
 	cluster_get_overlay_note convert_plan_images drbd_get_state drbd_load_module drbd_up \
 	firmware_start_replicator forget_replica gate_close gate_replicator_stop guest_destroy \
-	guest_register hypervisor_has image_create image_delete init_owner io_make_dirs \
-	io_set_aside io_sync local_domain_clear local_domain_load lvm_report node_call \
-	owner_disk_read owner_disk_update removal_run resources_await_idle \
+	guest_register hypervisor_has image_create image_delete image_is_intact init_owner \
+	io_make_dirs io_set_aside io_sync local_domain_clear local_domain_load lvm_report \
+	node_call owner_disk_read owner_disk_update removal_run resources_await_idle \
 	resources_await_idle_with resources_disable resources_hold resources_manage \
 	resources_read_configuration resources_release \
 	run_checked statefile_exists statefile_read statefile_read_json statefile_remove \

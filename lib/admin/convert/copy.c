@@ -545,7 +545,8 @@ int copy_disks(struct conversion *conv, struct local_domain *guest, const struct
 		r = copy_remaining(conv, guest, opts, err);
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; conv->to_plain && i < conv->ndisks; i++)
+	/* An abort needs the second names once more, before it deletes DRBD's volumes. */
+	for (unsigned int i = 0; conv->to_plain && !conv->has_replica && i < conv->ndisks; i++)
 		image_keep(conv->disks[i].dest, conv->image_id);
 	if (is_only_for_copy(conv, guest))
 		r = destroy(conv, guest, err);

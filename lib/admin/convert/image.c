@@ -60,11 +60,24 @@ int image_delete(const char *path, const char *id, struct ferry_error *err)
 	return file_error(path, r, err);
 }
 
+bool image_is_intact(const char *path, const char *id)
+{
+	g_autofree char *tag = get_tag(path, id);
+	struct stat ours, found;
+
+	return stat(path, &found) == 0 && lstat(tag, &ours) == 0 && found.st_size > 0 &&
+	       ours.st_dev == found.st_dev && ours.st_ino == found.st_ino;
+}
+
 void image_keep(const char *path, const char *id)
 {
 	g_autofree char *tag = get_tag(path, id);
+	struct stat st;
 
-	io_remove_file(tag);
+	if (lstat(tag, &st) == 0 && st.st_nlink == 1)
+		log_warning("%s has been deleted or replaced; its data is kept in %s", path, tag);
+	else
+		io_remove_file(tag);
 }
 
 /* Source: "Header" in QEMU's docs/interop/qcow2.txt. */

@@ -10,6 +10,8 @@
  */
 #pragma once
 
+#include <stdbool.h>
+
 #include "lib/util/error.h"
 
 /* Create PATH as an empty file that only root can read. Returns -EEXIST if there is one already. */
@@ -21,5 +23,11 @@ int image_delete(const char *path, const char *id, struct ferry_error *err);
 /* Returns 1 if PATH is in qcow2 format, and has internal snapshots; else 0 or -errno. */
 int image_has_snapshots(const char *path);
 
-/* Delete the second name, so that the operation ID can no longer delete PATH. */
+/* Whether the second name proves that PATH is the file that ID has created, and it has data. */
+bool image_is_intact(const char *path, const char *id);
+
+/*
+ * Delete the second name, so that the operation ID can no longer delete PATH. If it has become the
+ * only name, it is kept with a warning.
+ */
 void image_keep(const char *path, const char *id);

@@ -4,6 +4,7 @@
  * cancel a copy. Their tables are at the end.
  */
 #include "lib/admin/convert/convert_priv.h"
+#include "lib/admin/convert/image.h"
 #include "lib/gate/firmware.h"
 #include "lib/util/log.h"
 
@@ -129,25 +130,41 @@ static int unconfigure(void *data, struct ferry_error *err)
 	return tracking_keep_definition(job->conv, &job->guest, err);
 }
 
-static int remove_drbd(void *data, struct ferry_error *err)
+/* After an abort: 1 if the guest is sure to have all of its disks, else 0 or -errno. */
+static int has_disks(const struct conversion *conv, struct ferry_deadline deadline,
+		     struct ferry_error *err)
 {
-	struct convert_job *job = data;
-
-	return convert_remove_replica(job->conv, job->conv->has_replica, job->opts->deadline, err);
+	if (conversion_in_place(conv))
+		return in_place_has_volumes(conv, deadline, err);
+	conversion_for_each_disk (disk, conv)
+		if (!image_is_intact(disk->dest, conv->image_id))
+			return 0;
+	return 1;
 }
 
-/* If the guest has lost a volume since it was put back, a peer may have the only copy. */
-static int remove_drbd_in_place(void *data, struct ferry_error *err)
+/* If the guest has lost a disk since an abort took it off DRBD, that may have the only copy. */
+static int remove_drbd(void *data, struct ferry_error *err)
 {
-	struct convert_job *job = data;
-	const int r = in_place_has_volumes(job->conv, job->opts->deadline, err);
+	const struct convert_job *job = data;
+	const struct conversion *conv = job->conv;
+	int r;
 
-	if (r != 0)
-		return r < 0 ? r : remove_drbd(data, err);
-	log_warning("%s lacks one of its logical volumes, so those of DRBD resource %s are kept on "
-		    "all nodes; delete them with lvremove if you do not need their data",
-		    job->conv->domain, job->conv->resource);
-	return remove_replica_but_volumes(job->conv, job->opts->deadline, err);
+	if (!conv->has_replica)
+		return convert_remove_replica(conv, false, job->opts->deadline, err);
+	r = has_disks(conv, job->opts->deadline, err);
+	if (r < 0)
+		return r;
+	if (r > 0) {
+		r = convert_remove_replica(conv, true, job->opts->deadline, err);
+	} else {
+		log_warning("%s may have lost a disk, so any volumes of DRBD resource %s are kept "
+			    "on all nodes; delete them with lvremove if you do not need their data",
+			    conv->domain, conv->resource);
+		r = remove_replica_but_volumes(conv, job->opts->deadline, err);
+	}
+	for (unsigned int i = 0; r == 0 && !conversion_in_place(conv) && i < conv->ndisks; i++)
+		image_keep(conv->disks[i].dest, conv->image_id);
+	return r;
 }
 
 const struct job_step to_plain_steps[] = {
@@ -165,6 +182,6 @@ const struct job_step in_place_revert_steps[] = {
 	{ "revert", "switch back to the logical volumes", .run = in_place_revert },
 	{ "release", "hand the guest to libvirt", .run = release },
 	{ "unconfigure", "remove any resources", .run = unconfigure },
-	{ "remove", "take DRBD down", .run = remove_drbd_in_place },
+	{ "remove", "take DRBD down", .run = remove_drbd },
 	{ 0 },
 };

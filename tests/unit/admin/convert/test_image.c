@@ -86,6 +86,23 @@ static void test_image_kept(void **state)
 	assert_int_equal(access(path, F_OK), 0);
 }
 
+static void test_last_name_kept(void **state)
+{
+	g_autofree char *second = g_strconcat(path, ".new-", ID, NULL);
+
+	(void)state;
+	assert_int_equal(image_create(path, ID, NULL), 0);
+	assert_int_equal(truncate(path, 1), 0);
+	assert_true(image_is_intact(path, ID));
+	assert_int_equal(unlink(path), 0);
+	assert_false(image_is_intact(path, ID));
+	assert_true(g_file_set_contents(path, "data", -1, NULL));
+	assert_false(image_is_intact(path, ID));
+	image_keep(path, ID);
+	assert_int_equal(unlink(second), 0);
+	assert_false(image_is_intact(path, ID));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -93,6 +110,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_path_taken, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_image_replaced, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_image_kept, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_last_name_kept, set_up, tear_down),
 	};
 
 	return cmocka_run_group_tests_name("image", tests, NULL, NULL);

@@ -283,6 +283,8 @@ CHANGES(image_create, reset_image(path, true), const char *path, const char *id)
 CHANGES(image_delete, reset_image(path, false), const char *path, const char *id)
 CHANGES(run_checked, run_lvm(argv), const char *const *argv, struct ferry_deadline deadline,
 	char **ret_out)
+RETURNS(bool, image_is_intact, world.image[g_str_has_suffix(path, "1")], const char *path,
+	const char *id)
 RETURNS(int, io_sync, 0, const char *path)
 RETURNS(int, io_make_dirs, 0, const char *path, mode_t mode)
 RETURNS(int, io_set_aside, 0, const char *path)
