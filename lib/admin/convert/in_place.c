@@ -76,12 +76,6 @@ static int find_by_path(const char *path, struct ferry_deadline deadline, struct
 	return find_volume(selection, deadline, ret_volume, err);
 }
 
-/* Whether VOLUME, which has the name of DISK, is that one. The name is free during a conversion. */
-static bool is_same_volume(const struct convert_disk *disk, const struct volume *volume)
-{
-	return !disk->lv_uuid[0] || strcmp(disk->lv_uuid, volume->uuid) == 0;
-}
-
 /* Planning */
 
 static int refuse(const struct conversion *conv, const struct convert_disk *disk,
@@ -412,7 +406,7 @@ static int prepare_volume(struct conversion *conv, unsigned int i, struct ferry_
 	r = find_by_name(names.old, deadline, &volume, err);
 	if (r < 0 || (r == 0 && is_detached(conv, i, deadline)))
 		return r;
-	if (r > 0 && !is_same_volume(&conv->disks[i], &volume))
+	if (r > 0 && !convert_disk_has_uuid(&conv->disks[i], volume.uuid))
 		return error_fail(err, ESTALE, "%s is not the volume that %s had; %s", names.old,
 				  conv->domain,
 				  conv->step == CONVERT_FINISH ? "rename it, and run this again"
@@ -460,21 +454,49 @@ static int rename_volume(struct conversion *conv, unsigned int i, struct ferry_d
 	return r;
 }
 
+/* Whether the block device PATH is a backing device of DRBD's MINOR. */
+static bool is_backing_device(const char *path, unsigned int drbd_minor)
+{
+	g_autofree char *holder = NULL;
+	struct stat st;
+
+	if (stat(path, &st) < 0 || !S_ISBLK(st.st_mode))
+		return false;
+	holder = g_strdup_printf("/sys/dev/block/%u:%u/holders/drbd%u", major(st.st_rdev),
+				 minor(st.st_rdev), drbd_minor);
+	return access(holder, F_OK) == 0;
+}
+
 /*
- * Rename VOLUME back to that of DISK. If it replaces a lost one, it has another UUID, and a tag by
- * which it would be deleted.
+ * Record the UUID of a volume that has replaced the lost volume I. DRBD must have been seen to be
+ * UpToDate, since only that proves that its backing device has the guest's data.
  */
-static int give_back(struct conversion *conv, struct convert_disk *disk,
-		     const struct volume *volume, const struct names *names,
+static int note_replacement(struct conversion *conv, unsigned int i, struct ferry_deadline deadline,
+			    struct ferry_error *err)
+{
+	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
+	struct convert_disk *disk = &conv->disks[i];
+	struct volume volume = { .bytes = 0 };
+	const int r = find_by_name(names.new, deadline, &volume, err);
+
+	if (r <= 0 || strcmp(disk->lv_uuid, volume.uuid) == 0)
+		return MIN(r, 0);
+	if (is_own_link(names.link, disk) ||
+	    !is_backing_device(names.link, conv->replica.minors[i]))
+		return error_fail(err, ESTALE,
+				  "%s is not the volume that DRBD uses for %s; rename it, and run "
+				  "this again",
+				  names.new, conv->domain);
+	strcpy(disk->lv_uuid, volume.uuid);
+	return journal_write(conv, err);
+}
+
+/* Rename a volume back. If it replaces a lost one, it has a tag by which it would be deleted. */
+static int give_back(const struct conversion *conv, const struct names *names,
 		     struct ferry_deadline deadline, struct ferry_error *err)
 {
-	int r;
+	const int r = lvm_remove_tag(names->new, conv->replica.id, deadline, err);
 
-	strcpy(disk->lv_uuid, volume->uuid);
-	r = journal_write(conv, err);
-	if (r < 0)
-		return r;
-	r = lvm_remove_tag(names->new, conv->replica.id, deadline, err);
 	if (r < 0)
 		return r;
 	return RUN(deadline, NULL, err, "lvrename", names->new, names->old);
@@ -490,8 +512,8 @@ static int revert_volume(struct conversion *conv, unsigned int i, struct ferry_d
 	/* Volumes are renamed after the switch. Until then, the new name is somebody else's. */
 	if (conv->step == CONVERT_FINISH)
 		r = find_by_name(names.new, deadline, &volume, err);
-	if (r > 0)
-		r = give_back(conv, &conv->disks[i], &volume, &names, deadline, err);
+	if (r > 0 && convert_disk_has_uuid(&conv->disks[i], volume.uuid))
+		r = give_back(conv, &names, deadline, err);
 	if (r < 0)
 		return r;
 	if (is_own_link(names.link, &conv->disks[i]))
@@ -703,7 +725,10 @@ int in_place_check_current(struct conversion *conv, const struct local_domain *g
 		if (r < 0)
 			return r;
 	}
-	return check_up_to_date(conv, err);
+	r = check_up_to_date(conv, err);
+	if (r < 0 || conv->step != CONVERT_FINISH)
+		return r;
+	return for_each_volume(conv, note_replacement, opts, err);
 }
 
 /* Whether the guest's definition, if any, has only served to track its disks. */
@@ -789,7 +814,8 @@ int in_place_has_volumes(const struct conversion *conv, struct ferry_deadline de
 
 		if (r <= 0)
 			return r;
-		if (!is_same_volume(&conv->disks[i], &volume) || (health && strchr("pFX", health)))
+		if (!convert_disk_has_uuid(&conv->disks[i], volume.uuid) ||
+		    (health && strchr("pFX", health)))
 			return 0;
 	}
 	return 1;

@@ -5,6 +5,8 @@
  */
 #pragma once
 
+#include <string.h>
+
 #include "lib/admin/job/job.h"
 #include "lib/admin/replica/lvm.h"
 #include "lib/admin/replica/replica.h"
@@ -28,6 +30,12 @@ struct convert_disk {
 	bool no_direct_io; /* DEST is on a file system without O_DIRECT */
 	bool switched; /* DEST has the guest's data, and SOURCE is outdated */
 };
+
+/* Whether UUID is that of DISK's logical volume, whose name is free during a conversion. */
+static inline bool convert_disk_has_uuid(const struct convert_disk *disk, const char *uuid)
+{
+	return !disk->lv_uuid[0] || strcmp(disk->lv_uuid, uuid) == 0;
+}
 
 struct conversion {
 	bool to_plain; /* from DRBD to qcow2 files, not from anything to DRBD */
