@@ -428,6 +428,7 @@ int cmd_convert(const struct cli *cli, struct params *options, struct ferry_erro
 					   .bandwidth_mib = options->bandwidth_mib,
 					   .in_place = options->in_place,
 					   .no_wait = options->no_wait,
+					   .recreate = options->recreate,
 					   .force = options->force,
 					   .discard = options->discard,
 					   .deadline = cli_deadline(cli),

@@ -47,7 +47,9 @@ static int configure(const void *cli, const struct conversion *conv, bool check,
 
 struct cross_opts cross_opts_for(const struct cli *cli)
 {
-	return (struct cross_opts){ cli_deadline(cli), configure, cli };
+	return (struct cross_opts){ .deadline = cli_deadline(cli),
+				    .configure = configure,
+				    .arg = cli };
 }
 
 static void show_plan(void *arg, struct json_object *report)
@@ -328,7 +330,7 @@ static void show_outcome(const struct cli *cli, const char *domain,
 int recover_cross_cluster(const struct cli *cli, const struct params *options, const char *domain,
 			  struct ferry_error *err)
 {
-	const struct cross_opts opts = cross_opts_for(cli);
+	struct cross_opts opts = cross_opts_for(cli);
 	enum cross_override override = OVERRIDE_NONE;
 	g_autofree char *text = NULL;
 	struct cross_outcome outcome;
@@ -343,6 +345,7 @@ int recover_cross_cluster(const struct cli *cli, const struct params *options, c
 		 outcome.at_work && !options->dry_run ? " Waiting a minute for its end." : "");
 	if (options->dry_run)
 		return 0;
+	opts.recreate = options->recreate;
 	if (options->discard)
 		override = OVERRIDE_DISCARD;
 	else if (options->force)

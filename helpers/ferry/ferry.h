@@ -34,7 +34,7 @@ struct params {
 
 	/* status, check, migrate and the like */
 	const char *target, *source;
-	bool watch, prometheus, force, discard, verbose;
+	bool watch, prometheus, force, discard, recreate, verbose;
 
 	const char *ignore; /* verify */
 	bool data; /* verify */

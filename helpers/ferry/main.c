@@ -148,6 +148,16 @@ static const struct param param_table[] = {
 			    "newer. With save, replace changes that wait for a restart.",
 	},
 	{
+		.name = "recreate",
+		PARAM_FLAG(recreate),
+		.verbs = V_RECOVER | V_CONVERT,
+		.shortdesc = "Create a lost volume again, with the data of a peer",
+		.longdesc = "If this node has lost a logical volume during a conversion, or while "
+			    "a guest was arriving from another cluster, create it again. It gets "
+			    "the data that a peer had when DRBD was last connected. A volume that "
+			    "was deleted by mistake can then no longer be recovered.",
+	},
+	{
 		.name = "incoming",
 		PARAM_FLAG(incoming),
 		.verbs = V_ADMIT,

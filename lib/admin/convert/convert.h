@@ -23,6 +23,7 @@ struct convert_opts {
 	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */
 	bool in_place; /* put DRBD under the logical volumes; implied without a block copy */
 	bool no_wait; /* copy locally, and leave the synchronization to DRBD */
+	bool recreate; /* create a lost volume again, with the data of a peer */
 	/* If either copy of an unfinished conversion to_plain may be the latest: */
 	bool force; /* go on with the images */
 	bool discard; /* in an abort, go on with DRBD */

@@ -252,9 +252,10 @@ int find_missing_volumes(const struct conversion *conv, struct ferry_deadline de
 
 /*
  * Create those VOLUMES, provided that a peer has a complete copy of them. DRBD must be down here,
- * and up on the peers. The new volumes are Inconsistent, and have the tag of the replica.
+ * and up on the peers. The new volumes are Inconsistent, and have the tag of the replica. Unless
+ * CONFIRMED, this only checks, and then returns -ECANCELED.
  */
-int create_volumes_again(const struct conversion *conv, unsigned int volumes,
+int create_volumes_again(const struct conversion *conv, unsigned int volumes, bool confirmed,
 			 struct ferry_deadline deadline, struct ferry_error *err);
 
 /* drbd.c */
@@ -288,9 +289,10 @@ const char *find_serving_peer(const struct conversion *conv, const struct drbd_s
 int check_fit_for_switch(const struct conversion *conv, struct ferry_deadline deadline,
 			 struct ferry_error *err);
 
-/* Bring the resource up on this node, after replacing any volumes that are lost. */
+/* Bring the resource up on this node, after replacing any lost volumes if OPTS allow that. */
 int start_drbd(const struct conversion *conv, const struct drbd_state *state,
-	       const struct drbd_agent_opts *disk, struct ferry_error *err);
+	       const struct convert_opts *opts, const struct drbd_agent_opts *disk,
+	       struct ferry_error *err);
 
 /*
  * Bring the resource up on this node, promote it, and open its gate. Fails if a local disk has

@@ -268,10 +268,12 @@ int check_fit_for_switch(const struct conversion *conv, struct ferry_deadline de
 	return report_failed_disk(conv, conv->node, err);
 }
 
-static int replace_lost_volumes(const struct conversion *conv, const struct drbd_agent_opts *disk,
-				struct ferry_error *err)
+static int replace_lost_volumes(const struct conversion *conv, const struct convert_opts *opts,
+				const struct drbd_agent_opts *disk, struct ferry_error *err)
 {
 	g_autoptr(GString) paths = g_string_new(NULL);
+	/* A guest that is being restored has all of its data in the backup. */
+	const bool confirmed = opts->recreate || conv->blank;
 	unsigned int missing;
 	int r = find_missing_volumes(conv, disk->deadline, &missing, paths, err);
 
@@ -281,7 +283,7 @@ static int replace_lost_volumes(const struct conversion *conv, const struct drbd
 	if (r == 0)
 		r = create_on_peers(conv, disk->deadline, err);
 	if (r == 0)
-		r = create_volumes_again(conv, missing, disk->deadline, err);
+		r = create_volumes_again(conv, missing, confirmed, disk->deadline, err);
 	if (r < 0)
 		return error_wrap(err, r, "%s lacks %s", conv->node, paths->str);
 	log_warning("%s had lost %s; that is created again, and gets the data that a peer had "
@@ -291,12 +293,13 @@ static int replace_lost_volumes(const struct conversion *conv, const struct drbd
 }
 
 int start_drbd(const struct conversion *conv, const struct drbd_state *state,
-	       const struct drbd_agent_opts *disk, struct ferry_error *err)
+	       const struct convert_opts *opts, const struct drbd_agent_opts *disk,
+	       struct ferry_error *err)
 {
 	const bool may_have_data = conv->step != CONVERT_PREPARE || guest_uses_drbd(conv);
 
 	if (conv->has_replica && may_have_data && (!state->exists || has_failed_disk(state))) {
-		const int r = replace_lost_volumes(conv, disk, err);
+		const int r = replace_lost_volumes(conv, opts, disk, err);
 
 		if (r < 0)
 			return r;
@@ -317,7 +320,7 @@ int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
 	if (r < 0)
 		return r;
 	if (state.role != DRBD_PRIMARY)
-		r = start_drbd(conv, &state, &disk, err);
+		r = start_drbd(conv, &state, opts, &disk, err);
 	else
 		r = check_fit_for_switch(conv, disk.deadline, err);
 	if (r < 0)

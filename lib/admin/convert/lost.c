@@ -10,6 +10,8 @@
 #include "lib/admin/convert/convert_priv.h"
 #include "lib/admin/repair/ops.h"
 #include "lib/admin/replica/lvm.h"
+#include "lib/util/statefile.h"
+#include "lib/vm/resource/migration_file.h"
 
 #define POLL_MS 1000
 
@@ -31,7 +33,7 @@ static int is_missing(const struct conversion *conv, unsigned int i, struct ferr
 	r = lvm_report("lvs", "lv_uuid", selection, deadline, &uuids, err);
 	if (r < 0)
 		return r;
-	return !uuids[0] || (disk->lv_uuid[0] && strcmp(uuids[0], disk->lv_uuid) != 0);
+	return !uuids[0] || !convert_disk_has_uuid(disk, uuids[0]);
 }
 
 int find_missing_volumes(const struct conversion *conv, struct ferry_deadline deadline,
@@ -120,7 +122,20 @@ static int try_source(const struct conversion *conv, const char *peer, unsigned 
 	return r < 0 ? r : !json_get_bool(plan, "diverged") && !json_get_bool(plan, "unreadable");
 }
 
-int create_volumes_again(const struct conversion *conv, unsigned int volumes,
+static int ask_for_confirmation(const struct conversion *conv, struct ferry_error *err)
+{
+	g_autofree char *step = NULL;
+
+	if (statefile_exists(&vm_cross_record, conv->domain))
+		step = g_strdup_printf("run on %s: ferry recover %s", conv->node, conv->domain);
+	return error_fail(err, ECANCELED,
+			  "if that was deleted by mistake, use vgcfgrestore; to go on with the "
+			  "data "
+			  "that a peer had when DRBD was last connected, %s --recreate",
+			  step ? step : "add");
+}
+
+int create_volumes_again(const struct conversion *conv, unsigned int volumes, bool confirmed,
 			 struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *config = replica_format_config(&conv->replica, drbd_module_major());
@@ -130,7 +145,8 @@ int create_volumes_again(const struct conversion *conv, unsigned int volumes,
 	int r = 0;
 
 	json_add_bool(args, "id_is_unique", true);
-	json_add_int(args, "only_volumes", volumes);
+	json_add_bool(args, "for_convert", true);
+	json_add_int(args, "skipped_volumes", ~volumes);
 	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
 		r = try_source(conv, conv->peers[i], volumes, args, deadline, err);
 	if (r < 0)
@@ -139,6 +155,9 @@ int create_volumes_again(const struct conversion *conv, unsigned int volumes,
 		return error_fail(err, ENODATA,
 				  "no peer has a complete and current copy; see \"If a disk "
 				  "fails\" in doc/howto/convert.md");
+	/* The metadata need not show that the peer has missed writes to a volume that is gone. */
+	if (!confirmed)
+		return ask_for_confirmation(conv, err);
 	json_add_bool(args, "apply", true);
 	return node_call(NULL, &repair_op_volumes, args, deadline, NULL, err);
 }

@@ -231,7 +231,7 @@ static int hand_to_pacemaker(void *data, struct ferry_error *err)
 	if (state.exists)
 		r = restore_options(conv, &state, opts->deadline, err);
 	else if (!managed)
-		r = start_drbd(conv, &state, &disk, err);
+		r = start_drbd(conv, &state, opts, &disk, err);
 	if (r < 0)
 		return r;
 	trace_event("options-restored", "%s", conv->resource);

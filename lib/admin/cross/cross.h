@@ -19,6 +19,7 @@ struct cross_opts {
 	int (*configure)(const void *arg, const struct conversion *conv, bool check,
 			 struct ferry_error *err);
 	const void *arg;
+	bool recreate; /* as in struct convert_opts; only for this host */
 };
 
 /* The strings are the options of ferry migrate, and are NULL if those are not given. */

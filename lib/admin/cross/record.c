@@ -294,6 +294,7 @@ static int configure(void *arg, const struct conversion *conv, struct ferry_erro
 struct convert_opts cross_convert_opts(struct cross_end *end)
 {
 	return (struct convert_opts){ .deadline = end->opts->deadline,
+				      .recreate = end->opts->recreate,
 				      .progress = ignore_progress,
 				      .configure = configure,
 				      .arg = end };

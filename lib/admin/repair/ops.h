@@ -81,12 +81,13 @@ extern const struct node_op repair_op_forget;
  * replica's "volumes". Logical volumes that are missing are created, with the tag of "id". A device
  * that exists is written only if "overwrite", a list with commas, names it, or if it is Ferry's own
  * external metadata of a volume whose data is gone; the tag proves that if "id_is_unique". Unless
- * it is among the "new_volumes" (struct side), a device with metadata is left to DRBD. ferry
- * convert passes "only_volumes", with a bit for each volume that it has lost.
+ * it is among the "new_volumes" (struct side), a device with metadata is left to DRBD.
+ * "skipped_volumes" has a bit for each volume to leave alone. With "for_convert", no error advises
+ * an option of ferry repair.
  *
  * Without "apply", this only checks, and with "config_only" just the configuration. It then replies
  * with "changes", an array of one line each. Any file "template" must exist. With DRBD's quorum
- * or "only_volumes", "diverged" says that a stopped volume has data which the good replica's
+ * or "for_convert", "diverged" says that a stopped volume has data which the good replica's
  * "history" lacks, and "unreadable" that this is unknown.
  */
 extern const struct node_op repair_op_volumes;

@@ -60,7 +60,8 @@ struct rebuild {
 	char **overwrite;
 	bool id_is_unique, config_only;
 	bool resync_discards; /* instead of writing zeros */
-	uint64_t only_volumes; /* a bit for each one to examine; 0 for all */
+	bool for_convert; /* the caller is ferry convert, which lacks the options of ferry repair */
+	uint64_t skipped; /* a bit for each volume that is not to be examined */
 	struct json_object *changes;
 	struct ferry_deadline deadline;
 };
@@ -87,7 +88,7 @@ static void add_change(const struct rebuild *rebuild, const char *fmt, ...)
 /* Returns HINT, which only a user of ferry repair can follow, or else "". */
 static const char *offer(const struct rebuild *rebuild, const char *hint)
 {
-	return rebuild->only_volumes ? "" : hint;
+	return rebuild->for_convert ? "" : hint;
 }
 
 /* Examination */
@@ -237,7 +238,7 @@ static bool is_unreadable(const struct rebuild *rebuild)
 			continue;
 		if (rebuild->config_only && !is_deleted(rebuild, volume->data))
 			return true;
-		if (rebuild->only_volumes && should_have_metadata(rebuild, volume))
+		if (rebuild->for_convert && should_have_metadata(rebuild, volume))
 			return true;
 	}
 	return false;
@@ -246,7 +247,7 @@ static bool is_unreadable(const struct rebuild *rebuild)
 static int refuse_device(const struct rebuild *rebuild, const struct device *device,
 			 const char *reason, struct ferry_error *err)
 {
-	if (rebuild->only_volumes)
+	if (rebuild->for_convert)
 		return error_fail(err, EEXIST, "%s %s; rename or remove it", device->path, reason);
 	return error_fail(err, EEXIST,
 			  "%s %s; if its disk has failed, replace that or use --vg; if it works "
@@ -312,7 +313,7 @@ static int examine(const struct rebuild *rebuild, struct volume *volume, struct 
 
 	if (rebuild->state.exists && !data->may_overwrite)
 		return 0;
-	if (rebuild->only_volumes && !(rebuild->only_volumes >> (volume - rebuild->volumes) & 1))
+	if (rebuild->skipped >> (volume - rebuild->volumes) & 1)
 		return 0;
 	if (strchr(meta->path, '['))
 		return error_fail(err, ENOTSUP,
@@ -681,7 +682,7 @@ static int read_volume(struct rebuild *rebuild, unsigned int i, struct json_obje
 	volume->meta.may_overwrite = g_strv_contains(overwrite, volume->meta.path);
 	/* For ferry convert, the external metadata of a volume that is lost is evidence too. */
 	if (!rebuild->state.exists && !volume->data.may_overwrite &&
-	    (access(volume->data.path, F_OK) == 0 || rebuild->only_volumes))
+	    (access(volume->data.path, F_OK) == 0 || rebuild->for_convert))
 		volume->history = read_metadata(rebuild, volume, "get-gi");
 	return 0;
 }
@@ -696,7 +697,8 @@ static int load(struct rebuild *rebuild, const char *resource, struct json_objec
 	rebuild->resync_discards = strstr(snapshot, "rs-discard-granularity") != NULL;
 	rebuild->id_is_unique = json_get_bool(args, "id_is_unique");
 	rebuild->config_only = json_get_bool(args, "config_only");
-	rebuild->only_volumes = (uint64_t)json_get_number(args, "only_volumes");
+	rebuild->for_convert = json_get_bool(args, "for_convert");
+	rebuild->skipped = (uint64_t)json_get_number(args, "skipped_volumes");
 	rebuild->overwrite = g_strsplit(json_get_string(args, "overwrite"), ",", 0);
 	if (r == 0)
 		r = drbd_files_parse(snapshot, resource, g_get_host_name(), rebuild->deadline,
@@ -737,7 +739,7 @@ static int provide_volumes(struct json_object *args, struct json_object *reply,
 	if (lock < 0)
 		return lock;
 	r = load(&rebuild, resource, args, err);
-	if (r == 0 && (drbd_conf_has_quorum(&rebuild.conf) || rebuild.only_volumes)) {
+	if (r == 0 && (drbd_conf_has_quorum(&rebuild.conf) || rebuild.for_convert)) {
 		json_add_bool(reply, "diverged",
 			      has_diverged(&rebuild, json_get_string(args, "history")));
 		json_add_bool(reply, "unreadable", is_unreadable(&rebuild));

@@ -213,6 +213,15 @@ follow_advice() {
 				libvirtd_kill "$node" && libvirtd_start "$node"
 				;;
 			*"ferry repair"* | *"disk remove"*) run "$node" "$command --yes" ;;
+			*"ferry convert"*)
+				answer=$(run "$node" "$command")
+				answer_code=$?
+				echo "$answer"
+				case $answer in
+				*"add --recreate"*) run "$node" "$command --recreate" ;;
+				*) [ $answer_code = 0 ] ;;
+				esac
+				;;
 			*"ferry restart"*)
 				# An edit that is installed but not applied waits for a boot.
 				[ "$verb" != edit ] || [ "$fault" = none ] || may_boot "$guest"

@@ -131,9 +131,12 @@ ferry node1 convert vm1
 expect_result "reboot: the peer is needed" 1 "node1 lacks /dev/vg0/vm1-drbd0: .*node2"
 none "reboot: without it, nothing is created" matching drbd0 on node1 lvs
 ssh_up
-must "reboot: killed while it is created again" convert_killed node1 volume-created vm1
-must "reboot: and once it has metadata" convert_killed node1 metadata-created vm1
-must "reboot: killed again" convert_killed node1 xml-distributed vm1
+ferry node1 convert vm1
+expect_result "reboot: a confirmation is needed" 1 "lacks /dev/vg0/vm1-drbd0: .*add --recreate"
+none "reboot: without that, nothing is created" matching drbd0 on node1 lvs
+for event in volume-created metadata-created xml-distributed; do
+	must "reboot: killed at $event" convert_killed node1 $event vm1 --recreate
+done
 ok "reboot: the volume has the guest's last write" test "$last_write" -le \
 	"$(on node1 'od -An -tu4 -j520 -N4 /dev/vg0/vm1-drbd0' | tr -d ' ')"
 must "reboot: the conversion finishes" convert_guest node1 vm1
@@ -149,12 +152,24 @@ must "a new disk: the volume group is gone" on node1 'vgremove -qy vg0'
 ferry node1 convert vm1
 expect_result "a new disk: it is asked for" 1 "no volume group vg0; create it with vgcreate .this"
 on node1 'vgcreate -q vg0 /dev/ubdc' >/dev/null
-must "a new disk: the conversion finishes" convert_guest node1 vm1
+must "a new disk: the conversion finishes" convert_guest node1 vm1 --recreate
 must "a new disk: the guest runs" wait_until "that" 180 eval 'is_on vm1 node1 || is_on vm1 node2'
 must "a new disk: it is protected" wait_until "that" 120 is_protected vm1 "$(locate_resource vm1)"
 is_on vm1 node1 || must "a new disk: it moves back" on -t 300 node2 'ferry migrate vm1 node1'
 is "a new disk: its data are intact" "$(sum_data /dev/mapper/ferry-vm1-1)" "$data"
 must "a new disk: --to-plain" convert_guest node1 vm1 --to-plain
+delete_volumes
+
+must "a lost image: killed after the switch" convert_killed node1 sync-begin vm1
+fill_data /dev/mapper/ferry-vm1-1
+must "a lost image: the abort is killed" convert_killed node1 released vm1 --abort
+image=$(guest_disks node1 vm1 | cut -d' ' -f2)
+must "a lost image: it is replaced by an empty one" \
+	on node1 "rm $image && qemu-img create -q -f qcow2 $image 8M"
+ferry node1 convert vm1 --abort
+expect_result "a lost image: the abort finishes" 0 "vm1 are kept on all nodes"
+is "a lost image: DRBD's volume still has the data" "$(sum_data /dev/vg0/vm1-drbd1 node2)" "$data"
+ok "a lost image: so has its second name" on node1 "rm $image.new-*"
 delete_volumes
 
 # In place, the lost volume was the guest's own, so there is nothing to go back to.
@@ -175,7 +190,7 @@ ferry node1 convert vm1 --abort
 expect_result "in place, reboot: another volume has its name" 1 "vg0/data is not the volume that"
 on node1 'lvremove -qy vg0/data' >/dev/null
 on node2 'drbdadm pause-sync vm1'
-ferry node1 convert vm1 --abort
+ferry node1 convert vm1 --abort --recreate
 expect_result "in place, reboot: its resync is awaited" 1 "not UpToDate.*wait for its resync"
 on node2 'drbdadm resume-sync vm1'
 must "in place, reboot: it gets its data" wait_until "that" 120 redundant vm1
@@ -194,6 +209,19 @@ expect_result "last copy: the abort finishes" 0 "vm1 are kept on all nodes"
 is "last copy: the peer still has it" "$(sum_data /dev/vg0/vm1-drbd1 node2)" "$data"
 on_each "$NODES" 'lvremove -qy --select "lv_name=~^vm1-"' >/dev/null
 fill_data /dev/vg0/data
+
+must "a stranger: the guest starts" on -t 120 node1 'virsh -q start vm1'
+must "a stranger: killed once the peer has the data" \
+	convert_killed node1 xml-distributed vm1 --in-place
+must "a stranger: the abort is killed with the guest back" convert_killed node1 restored vm1 --abort
+must "a stranger: a volume is gone, and another has the name that it had under DRBD" \
+	on node1 'lvrename -q vg0/data gone && lvcreate -qy -L 8M -n vm1-drbd1 vg0'
+ferry node1 convert vm1 --abort
+expect_result "a stranger: the abort finishes" 0 "vm1 are kept on all nodes"
+ok "a stranger: it keeps its name" on node1 'lvs vg0/vm1-drbd1'
+is "a stranger: the peer still has the data" "$(sum_data /dev/vg0/vm1-drbd1 node2)" "$data"
+on_each "$NODES" 'lvremove -qy --select "lv_name=~^vm1-"' >/dev/null
+on node1 'virsh -q destroy vm1 && lvrename -q vg0/gone data' >/dev/null
 
 must "in place: the guest starts" on -t 120 node1 'virsh -q start vm1'
 must "in place: killed once the peer has the data" \
@@ -244,6 +272,7 @@ none "outdated: no volume is created" matching vm3-drbd1 on node1 lvs
 size=$(on node2 'lvs --noheadings --units b -o size vg0/vm3-drbd1')
 slots=
 [ "${FERRY_LAB_DRBD:-}" = 8 ] || ! lab_has_drbd9 || slots=--max-peers=3
+must "by hand: the peer's copy is Outdated" on node2 'drbdadm outdate vm3'
 on_each "$NODES" 'drbdadm down vm3'
 newer=$(sum_data /dev/vg0/vm3-drbd0) || bail_out "cannot read the first volume"
 must "by hand: it is created again" on node1 "lvcreate -qy -n vm3-drbd1 -L $size vg0 &&
