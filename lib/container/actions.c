@@ -541,6 +541,13 @@ static bool should_save(const struct container *ct)
 	return !container_has_failed(ct);
 }
 
+static int abandon_memory(struct container *ct, const char *reason, struct ferry_error *err)
+{
+	log_warning("%s: cannot save it, so it is shut down: %s", ct->opts->name, reason);
+	trace_event("memory-abandoned", "%s: it could not be saved", ct->opts->name);
+	return shut_down(ct, err);
+}
+
 static int stop(struct container *ct, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -557,6 +564,8 @@ static int stop(struct container *ct, struct ferry_error *err)
 		adopt_or_warn(ct);
 	else
 		container_record_checkpoint(ct);
+	if (ct->info.is_partial && ct->state.meta.state == RUN_META_HELD && !is_held(ct))
+		return abandon_memory(ct, "podman's disk is full", err);
 	if (!should_save(ct))
 		return shut_down(ct, err);
 	r = save(ct, NULL, &cause);
@@ -579,9 +588,7 @@ static int stop(struct container *ct, struct ferry_error *err)
 	/* After -ESTALE no start could use the memory, so on_full does not apply. */
 	if (ct->opts->full_fails && r != -ESTALE && (container_is_active(ct) || is_held(ct)))
 		return error_fail(err, -r, "on_full='fail': cannot save it: %s", cause.text);
-	log_warning("%s: cannot save it, so it is shut down: %s", ct->opts->name, cause.text);
-	trace_event("memory-abandoned", "%s: it could not be saved", ct->opts->name);
-	return shut_down(ct, err);
+	return abandon_memory(ct, cause.text, err);
 }
 
 static int migrate_to(struct container *ct, struct ferry_error *err)

@@ -15,6 +15,9 @@
 #include "lib/util/proc.h"
 #include "lib/util/store_name.h"
 
+/* How long a stop waits for the runtime's answer before it may give up the memory instead */
+#define PATIENCE_MS 15000
+
 static const struct statefile state_file = { STATEFILE_RUN "/container", ".json", name_valid };
 static const struct statefile failed_file = { STATEFILE_RUN "/container", ".failed", name_valid };
 static const struct statefile lost_file = { STATEFILE_RUN "/container", ".lost", name_valid };
@@ -211,14 +214,17 @@ static const char *format_start(const struct container *ct, char buf[NAME_SIZE])
 
 int container_refresh(struct container *ct, struct ferry_error *err)
 {
+	const struct ferry_deadline patience =
+		deadline_min(deadline_half(ct->deadline), PATIENCE_MS);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct container_info info;
 	char start[NAME_SIZE];
 	int r;
 
-	do
-		r = ct->driver->query(ct, &info, &cause);
-	while (container_should_retry(ct, r, ct->deadline, &cause));
+	while ((r = ct->driver->query(ct, &info, &cause)) < 0 &&
+	       container_should_retry(ct, r, ct->deadline, &cause))
+		if (!ct->opts->full_fails && deadline_passed(patience))
+			ct->may_lose_dump = true;
 	if (r < 0)
 		return error_copy_as(err, -r, &cause);
 	ct->info = info;
@@ -252,7 +258,7 @@ bool container_is_active(const struct container *ct)
 
 bool container_is_unexported(const struct container *ct)
 {
-	return ct->state.dumping && ct->info.status == CONTAINER_STOPPED &&
+	return ct->state.dumping && ct->info.status == CONTAINER_STOPPED && !ct->info.is_partial &&
 	       ct->driver->has_images && ct->driver->has_images(ct);
 }
 

@@ -102,6 +102,7 @@ enum container_status { CONTAINER_ABSENT, CONTAINER_STOPPED, CONTAINER_RUNNING, 
 /* As reported by the runtime. */
 struct container_info {
 	enum container_status status;
+	bool is_partial; /* the runtime has no space to answer: only STATUS, ID and NETNS are set */
 	bool name_taken; /* another container has the name; the status is then CONTAINER_ABSENT */
 	bool ran_outside; /* the resource's container was started outside Ferry, and has exited */
 	bool may_have_written; /* with either of these: it may have changed the resource's data */
@@ -140,6 +141,7 @@ struct container {
 	struct container_info info; /* set by container_refresh() */
 	struct ferry_deadline deadline; /* of the present step of the action */
 	bool is_stopping; /* the action is a stop, whose failure gets the node fenced */
+	bool may_lose_dump; /* that stop accepts an answer that hides the runtime's own dump */
 	bool is_monitoring; /* the action is a monitor or a probe */
 
 	char uuid[UUID_SIZE]; /* derived from the name */

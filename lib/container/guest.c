@@ -148,8 +148,8 @@ int container_settle_restore(struct container *ct, struct ferry_error *err)
 	if (r == 0 && container_is_active(ct))
 		r = container_refresh(ct, err);
 	ct->state.restore_failed = r < 0;
-	ct->state.dumped =
-		r == 0 && criu_restore_progress(ct->info.criu_dir) != CRIU_MAY_HAVE_RESUMED;
+	ct->state.dumped = r == 0 && !ct->info.is_partial &&
+			   criu_restore_progress(ct->info.criu_dir) != CRIU_MAY_HAVE_RESUMED;
 	written = container_write_state(ct, err);
 	return written < 0 ? written : r;
 }

@@ -140,8 +140,8 @@ static bool has_no_process(const struct container *ct)
 /*
  * podman inspect writes to record an exit, and to prepare its storage after a boot. If a full disk
  * is the CAUSE of its failure, the processes show that the container is not running. That answer
- * does not suffice for a held container, whose dump podman may not have exported. Nor does it for a
- * start, which must know whether another container has the name.
+ * hides a dump that podman has not exported, so for a held container it is the last resort of a
+ * stop. It never suffices for a start, which must know whether another container has the name.
  */
 static int explain_failed_query(const struct container *ct, const struct ferry_error *cause,
 				struct container_info *ret_info, struct ferry_error *err)
@@ -149,9 +149,10 @@ static int explain_failed_query(const struct container *ct, const struct ferry_e
 	const bool is_known = ct->state.id[0] && strstr(cause->text, ct->state.id);
 
 	if (!g_regex_match_simple(NO_SPACE_TEXT, cause->text, G_REGEX_RAW, 0) ||
-	    ct->state.meta.state == RUN_META_HELD ||
+	    (ct->state.meta.state == RUN_META_HELD && !ct->may_lose_dump) ||
 	    !(is_known || ct->is_stopping || ct->is_monitoring) || !has_no_process(ct))
 		return error_copy(err, cause);
+	ret_info->is_partial = true;
 	if (!is_known)
 		return 0;
 	ret_info->status = CONTAINER_STOPPED;
@@ -678,6 +679,9 @@ static int podman_destroy(const struct container *ct, struct ferry_error *err)
 
 	if (ct->info.status == CONTAINER_ABSENT)
 		return 0;
+	/* Its anonymous volumes are unknown, so leave its removal to the next start. */
+	if (ct->info.is_partial && ct->is_stopping)
+		return destroy_without_podman(ct, err);
 	/* A podman that was killed during a restore does not know that the runtime has gone on. */
 	if (ct->info.status == CONTAINER_STOPPED && ct->info.runtime[0])
 		r = oci_delete(ct->info.runtime, ct->info.id, ct->deadline, err);

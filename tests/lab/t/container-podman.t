@@ -122,6 +122,20 @@ does "filled by the export: stop" node1 stop pre_dump=false CRM_meta_timeout=120
 said "filled by the export: it is shut down" 'cannot save it, so it is shut down'
 on node1 'rm /var/filler'
 
+# Another writer takes whatever space is freed, so podman cannot even record the end of the dump.
+does "kept full: start" node1 start
+on -t 120 node1 'podman exec redis busybox dd if=/dev/zero of=/big bs=1M count=300' 2>/dev/null
+fill_disk
+on node1 'truncate -s -150M /var/filler
+	(while pgrep -x redis-server; do sleep 0.1; done
+	while :; do cat /dev/zero >>/var/filler; done) >/dev/null 2>&1 &
+	echo $! >/run/writer.pid'
+does "kept full: stop" node1 stop pre_dump=false CRM_meta_timeout=90000
+said "kept full: it is shut down" 'cannot save it, so it is shut down'
+container node1 monitor CRM_meta_interval=0
+agent_expect "kept full: a probe" 7
+on node1 'kill $(cat /run/writer.pid); rm /var/filler'
+
 addresses_up() { matching "$REDIS_IP" on node1 'ip -all netns exec ip -brief address show up'; }
 # The conmon of such an exec session stays for five minutes, even after the container has exited.
 exec_through_api() {
