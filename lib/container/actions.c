@@ -568,22 +568,23 @@ static int stop(struct container *ct, struct ferry_error *err)
 		return abandon_memory(ct, "podman's disk is full", err);
 	if (!should_save(ct))
 		return shut_down(ct, err);
-	r = save(ct, NULL, &cause);
 	/*
 	 * Retry only once: a container that CRIU cannot dump fails in the same way again, and each
 	 * attempt freezes it.
 	 */
-	if (container_is_active(ct) && !container_has_failed(ct) &&
-	    container_should_retry(ct, r, ct->deadline, &cause))
-		r = save(ct, NULL, &cause);
-	if (r == 0)
-		return 0;
-	/* A rollback that has reported a failure may have restored the container all the same. */
-	if (!container_is_active(ct)) {
-		const int reloaded = reload(ct, err);
+	for (bool is_retry = false;; is_retry = true) {
+		int reloaded;
 
+		r = save(ct, NULL, &cause);
+		if (r == 0)
+			return 0;
+		/* After a rollback that has failed, it is unknown whether the container runs. */
+		reloaded = reload(ct, err);
 		if (reloaded < 0)
 			return reloaded;
+		if (is_retry || !container_is_active(ct) || container_has_failed(ct) ||
+		    !container_should_retry(ct, r, ct->deadline, &cause))
+			break;
 	}
 	/* After -ESTALE no start could use the memory, so on_full does not apply. */
 	if (ct->opts->full_fails && r != -ESTALE && (container_is_active(ct) || is_held(ct)))

@@ -123,18 +123,21 @@ said "filled by the export: it is shut down" 'cannot save it, so it is shut down
 on node1 'rm /var/filler'
 
 # Another writer takes whatever space is freed, so podman cannot even record the end of the dump.
+# ext4's reserve stands in for that writer, because it loses no race.
+reserve=/sys/fs/ext4/vda/reserved_clusters
+usual=$(on node1 "cat $reserve") || bail_out "cannot read $reserve"
 does "kept full: start" node1 start
 on -t 120 node1 'podman exec redis busybox dd if=/dev/zero of=/big bs=1M count=300' 2>/dev/null
-fill_disk
-on node1 'truncate -s -150M /var/filler
-	(while pgrep -x redis-server; do sleep 0.1; done
-	while :; do cat /dev/zero >>/var/filler; done) >/dev/null 2>&1 &
-	echo $! >/run/writer.pid'
-does "kept full: stop" node1 stop pre_dump=false CRM_meta_timeout=90000
+on node1 "all=\$(stat -f -c %b /)
+	(while pgrep -x redis-server; do sleep 0.1; done; echo \$all >$reserve) >/dev/null 2>&1 &"
+container node1 stop on_full=fail pre_dump=false CRM_meta_timeout=60000
+agent_expect "kept full: on_full=fail" 1 'disk is full|did not finish in time'
+none "kept full: that keeps the dump" matching 'is shut down' echo "$output"
+does "kept full: stop" node1 stop CRM_meta_timeout=60000
 said "kept full: it is shut down" 'cannot save it, so it is shut down'
 container node1 monitor CRM_meta_interval=0
 agent_expect "kept full: a probe" 7
-on node1 'kill $(cat /run/writer.pid); rm /var/filler'
+on node1 "echo $usual >$reserve"
 
 addresses_up() { matching "$REDIS_IP" on node1 'ip -all netns exec ip -brief address show up'; }
 # The conmon of such an exec session stays for five minutes, even after the container has exited.
