@@ -272,8 +272,8 @@ none "outdated: no volume is created" matching vm3-drbd1 on node1 lvs
 size=$(on node2 'lvs --noheadings --units b -o size vg0/vm3-drbd1')
 slots=
 [ "${FERRY_LAB_DRBD:-}" = 8 ] || ! lab_has_drbd9 || slots=--max-peers=3
-must "by hand: the peer's copy is Outdated" on node2 'drbdadm outdate vm3'
 on_each "$NODES" 'drbdadm down vm3'
+must "by hand: the peer's copy is Outdated" on node2 'drbdadm outdate vm3'
 newer=$(sum_data /dev/vg0/vm3-drbd0) || bail_out "cannot read the first volume"
 must "by hand: it is created again" on node1 "lvcreate -qy -n vm3-drbd1 -L $size vg0 &&
 	drbdadm create-md --force $slots vm3/1"
