@@ -130,8 +130,7 @@ static int ask_for_confirmation(const struct conversion *conv, struct ferry_erro
 		step = g_strdup_printf("run on %s: ferry recover %s", conv->node, conv->domain);
 	return error_fail(err, ECANCELED,
 			  "if that was deleted by mistake, use vgcfgrestore; to go on with the "
-			  "data "
-			  "that a peer had when DRBD was last connected, %s --recreate",
+			  "data that a peer had when DRBD was last connected, %s --recreate",
 			  step ? step : "add");
 }
 
