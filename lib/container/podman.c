@@ -120,7 +120,10 @@ static int64_t get_left_ms(const struct container *ct, const char *id)
 	return json_get_number(obj, "time");
 }
 
-/* Whether neither the recorded process exists, nor podman's monitor of a container of this name. */
+/*
+ * Whether neither the recorded process exists, nor podman's monitor of a container of this name.
+ * Other users have containers of their own, and can give a process any command line.
+ */
 static bool has_no_process(const struct container *ct)
 {
 	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
@@ -128,8 +131,8 @@ static bool has_no_process(const struct container *ct)
 	g_autofree char *pattern = g_strdup_printf("^[^ ]*conmon .* -n %s ", name);
 
 	if (container_has_process(ct, ct->state.pid) ||
-	    run(ARGV("pgrep", "--full", "--list-full", pattern), NULL, ct->deadline, &result,
-		NULL) < 0)
+	    run(ARGV("pgrep", "--uid=0", "--full", "--list-full", pattern), NULL, ct->deadline,
+		&result, NULL) < 0)
 		return false;
 	/* The monitor of an exec session can outlive the container by minutes. */
 	return result.status <= 1 &&

@@ -126,10 +126,15 @@ on node1 'rm /var/filler'
 # ext4's reserve stands in for that writer, because it loses no race.
 reserve=/sys/fs/ext4/vda/reserved_clusters
 usual=$(on node1 "cat $reserve") || bail_out "cannot read $reserve"
+fill_after_dump() {
+	on -t 120 node1 'podman exec redis busybox dd if=/dev/zero of=/big bs=1M count=300' \
+		2>/dev/null
+	on node1 "all=\$(stat -f -c %b /)
+		(while pgrep -x redis-server; do sleep 0.1; done; echo \$all >$reserve) \
+			>/dev/null 2>&1 &"
+}
 does "kept full: start" node1 start
-on -t 120 node1 'podman exec redis busybox dd if=/dev/zero of=/big bs=1M count=300' 2>/dev/null
-on node1 "all=\$(stat -f -c %b /)
-	(while pgrep -x redis-server; do sleep 0.1; done; echo \$all >$reserve) >/dev/null 2>&1 &"
+fill_after_dump
 container node1 stop on_full=fail pre_dump=false CRM_meta_timeout=60000
 agent_expect "kept full: on_full=fail" 1 'disk is full|did not finish in time'
 none "kept full: that keeps the dump" matching 'is shut down' echo "$output"
@@ -138,6 +143,20 @@ said "kept full: it is shut down" 'cannot save it, so it is shut down'
 container node1 monitor CRM_meta_interval=0
 agent_expect "kept full: a probe" 7
 on node1 "echo $usual >$reserve"
+
+# The same within one stop. Another user's process looks like the monitor of a container "redis".
+does "another user's redis: start" node1 start
+other=$(on node1 'setpriv --reuid=nobody bash -c "exec -a \"conmon -s -n redis\" sleep 3600" \
+	>/dev/null 2>&1 & echo $!')
+must "another user's redis: it runs" \
+	wait_until "that" 30 on node1 'pgrep -U nobody -f "^conmon .* -n redis "'
+fill_after_dump
+does "another user's redis: stop" node1 stop pre_dump=false CRM_meta_timeout=120000
+said "another user's redis: ours is shut down" 'cannot save it, so it is shut down'
+said "another user's redis: without podman" 'the next start removes the container'
+container node1 monitor CRM_meta_interval=0
+agent_expect "another user's redis: a probe" 7
+on node1 "echo $usual >$reserve; kill $other"
 
 addresses_up() { matching "$REDIS_IP" on node1 'ip -all netns exec ip -brief address show up'; }
 # The conmon of such an exec session stays for five minutes, even after the container has exited.
