@@ -33,6 +33,8 @@
 #define RESYNC_DELAY_MS 2000
 /* A call this soon after a timeout belongs to the same promotion. */
 #define RETRY_S 10
+/* How long a Primary's I/O stays suspended for peers that were disconnected on purpose. */
+#define PLANNED_S 15
 /* Time for the DC to request fencing before the handler does. */
 #define FENCE_GRACE_S 10
 /*
@@ -494,6 +496,12 @@ static int fence_round(void *arg, void *reply, struct ferry_error *err)
 	/* A promotion with DRBD 8.4 blocks the handshake, so check the peer's role too. */
 	if (peer && peer->connected && peer->role != DRBD_ROLE_UNKNOWN)
 		return error_fail(err, ECANCELED, "the peer is connected");
+	if (progress->was_primary &&
+	    fence_file_is_recent(view.opts->resource, FENCE_FILE_PLANNED, PLANNED_S)) {
+		progress->decision.action = FENCE_WAIT;
+		progress->decision.reason = "ferry disk is about to connect it again";
+		return 0;
+	}
 	if (peer && drbd_peer_is_tiebreaker(peer))
 		return decide_on_tiebreaker(&view, progress, err);
 	r = decide_and_act(&view, peer, progress, err);

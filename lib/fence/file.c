@@ -32,6 +32,7 @@ static const struct statefile files[] = {
 	[FENCE_FILE_CLEAR] = { STATEFILE_RUN "/fence", ".clear", name_valid },
 	[FENCE_FILE_BANNED] = { STATEFILE_RUN "/fence", ".banned", name_valid },
 	[FENCE_FILE_TIMEOUT] = { STATEFILE_RUN "/fence", ".timeout", name_valid },
+	[FENCE_FILE_PLANNED] = { STATEFILE_RUN "/fence", ".planned", name_valid },
 	[FENCE_FILE_WATCHED] = { STATEFILE_RUN "/fence", ".watched", name_valid },
 };
 

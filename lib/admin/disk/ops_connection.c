@@ -3,7 +3,13 @@
 #include <errno.h>
 
 #include "lib/admin/disk/ops_priv.h"
+#include "lib/admin/replica/metadata.h"
 #include "lib/drbd/drbd.h"
+#include "lib/fence/decision.h"
+#include "lib/fence/file.h"
+#include "lib/gate/device.h"
+#include "lib/gate/devmapper.h"
+#include "lib/util/log.h"
 
 bool step_is_redundant(const struct drbd_state *state, void *arg)
 {
@@ -16,9 +22,24 @@ bool step_is_redundant(const struct drbd_state *state, void *arg)
  */
 int step_require_resync(const struct step_context *ctx, struct ferry_error *err)
 {
-	if (drbd_module_major() < 9 || ctx->state.role != DRBD_PRIMARY)
+	if (drbd_module_major() < 9 || ctx->state.role != DRBD_PRIMARY ||
+	    !fence_has_outdated_peer(&ctx->state))
 		return 0;
 	return drbd_begin_generation(&ctx->state, ctx->deadline, err);
+}
+
+/* DRBD finds that a disk has failed only with its next access, which could be the disconnection. */
+static int probe_disks(const struct drbd_conf *conf, struct ferry_error *err)
+{
+	for (unsigned int i = 0; i < conf->nvolumes && !conf->is_tiebreaker; i++) {
+		struct replica_layout layout;
+		const int r = replica_read_layout(conf->disks[i], &layout, NULL);
+
+		if (r < 0 && r != -ENODATA)
+			return error_fail(err, -r, "cannot read %s: %s; " DRBD_FAILED_DISK_HINT,
+					  conf->disks[i], g_strerror(-r));
+	}
+	return 0;
 }
 
 static int require_local_data(struct step_context *ctx, struct ferry_error *err)
@@ -27,31 +48,84 @@ static int require_local_data(struct step_context *ctx, struct ferry_error *err)
 
 	if (ctx->change.action != DISK_GROW)
 		step_forget_volume(&state, (int)ctx->change.volume);
-	if (state.role != DRBD_PRIMARY || drbd_all_uptodate(&state))
+	if (state.role != DRBD_PRIMARY)
 		return 0;
+	if (drbd_all_uptodate(&state))
+		return probe_disks(&ctx->conf, err);
 	return error_fail(err, EIO, "the Primary of %s depends on a peer's data; see ferry status",
 			  ctx->change.resource);
 }
 
+static int drop_peer(const struct step_context *ctx, const struct drbd_peer *peer,
+		     struct ferry_error *err)
+{
+	drbd_disconnect_peer(ctx->change.resource, peer, true, ctx->deadline, NULL);
+	return drbd_make_standalone(ctx->change.resource, peer, ctx->deadline, err);
+}
+
 /*
  * DRBD 9 announces a new volume before its disk is attached. A connected peer then loses the size
- * or the generation of its own, and the attach can hang. So the Secondaries disconnect meanwhile.
+ * or the generation of its own, and the attach can hang. So all nodes disconnect meanwhile. The
+ * Secondaries begin, because one that still reaches a lost Primary through another is outdated.
  */
-static int isolate(struct step_context *ctx, struct ferry_error *err)
+static int separate_secondaries(struct step_context *ctx, struct ferry_error *err)
 {
 	int r = 0;
 
-	if (drbd_module_major() < 9 || ctx->state.role == DRBD_PRIMARY)
-		return 0;
-	drbd_for_each_peer (peer, &ctx->state) {
-		/* A Primary refuses if it is alone with a volume. It then fences this node. */
-		if (peer->connected && drbd_disconnect_peer(ctx->change.resource, peer, false,
-							    ctx->deadline, NULL) < 0)
-			drbd_disconnect_peer(ctx->change.resource, peer, true, ctx->deadline, NULL);
+	drbd_for_each_peer (peer, &ctx->state)
+		if (r == 0 && ctx->state.role != DRBD_PRIMARY && peer->role != DRBD_PRIMARY)
+			r = drop_peer(ctx, peer, err);
+	return r;
+}
+
+/* Call CHANGE for each gate that is in STATE. A failure does not keep it from the others. */
+static int change_gates(const struct step_context *ctx, enum gate_state state,
+			int (*change)(const char *name, struct ferry_error *err),
+			struct ferry_error *err)
+{
+	struct gate_set gates = { .count = 0 };
+	int r = gate_list(ctx->change.resource, &gates, err);
+
+	array_for_each (gate, gates.devices, gates.count) {
+		struct gate_info info;
+		int changed = gate_get_info(gate, &info, r < 0 ? NULL : err);
+
+		if (changed == 0 && info.state == state && !info.loaded)
+			changed = change(gate->name, r < 0 ? NULL : err);
 		if (r == 0)
-			r = drbd_make_standalone(ctx->change.resource, peer, ctx->deadline, err);
+			r = changed;
 	}
 	return r;
+}
+
+int step_resume_gates(const struct step_context *ctx, struct ferry_error *err)
+{
+	return change_gates(ctx, GATE_OPEN_SUSPENDED, devmapper_swap, err);
+}
+
+/*
+ * An orderly disconnection would outdate the Secondaries, and leave the Primary with the only copy.
+ * After a forced one, DRBD suspends I/O, and the fence-peer handler waits for their return. No
+ * write may be in flight then: if the disk failed, DRBD would report it as done.
+ */
+static int isolate_primary(struct step_context *ctx, struct ferry_error *err)
+{
+	int r, resumed;
+
+	if (ctx->state.role != DRBD_PRIMARY)
+		return 0;
+	r = change_gates(ctx, GATE_OPEN, devmapper_suspend, err);
+	if (r == 0)
+		r = require_local_data(ctx, err);
+	if (r == 0) {
+		trace_event("gates-suspended", "%s", ctx->change.resource);
+		fence_file_mark(ctx->change.resource, FENCE_FILE_PLANNED);
+	}
+	drbd_for_each_peer (peer, &ctx->state)
+		if (r == 0)
+			r = drop_peer(ctx, peer, err);
+	resumed = step_resume_gates(ctx, r < 0 ? NULL : err);
+	return r < 0 ? r : resumed;
 }
 
 /*
@@ -69,10 +143,8 @@ static int end_handshakes(struct step_context *ctx, struct ferry_error *err)
 			       ? 0
 			       : drbd_drop_connection(ctx->change.resource, ctx->deadline, err);
 	drbd_for_each_peer (peer, &ctx->state)
-		if (r == 0 && !peer->connected) {
-			drbd_disconnect_peer(ctx->change.resource, peer, true, ctx->deadline, NULL);
-			r = drbd_make_standalone(ctx->change.resource, peer, ctx->deadline, err);
-		}
+		if (r == 0 && !peer->connected)
+			r = drop_peer(ctx, peer, err);
 	return r;
 }
 
@@ -99,10 +171,12 @@ static int await_primary(struct step_context *ctx, struct ferry_error *err)
 
 static int await_peers(struct step_context *ctx, struct ferry_error *err)
 {
+	const int r = drbd_wait(ctx->change.resource, step_is_redundant, NULL,
+				deadline_min(ctx->deadline, STEP_SETTLE_MS), &ctx->state, NULL);
 	char text[256];
 
-	if (drbd_wait(ctx->change.resource, step_is_redundant, NULL,
-		      deadline_min(ctx->deadline, STEP_SETTLE_MS), &ctx->state, NULL) == 0)
+	fence_file_expire(ctx->change.resource, FENCE_FILE_PLANNED);
+	if (r == 0)
 		return drbd_conf_has_quorum(&ctx->conf)
 			       ? drbd_restore_quorum(ctx->change.resource, ctx->deadline, err)
 			       : 0;
@@ -113,7 +187,8 @@ static int await_peers(struct step_context *ctx, struct ferry_error *err)
 
 const struct node_step disk_connection_steps[] = {
 	{ "check-data", .run = require_local_data },
-	{ "isolate", .run = isolate },
+	{ "separate", .run = separate_secondaries },
+	{ "isolate", .run = isolate_primary, .is_atomic = true },
 	{ "end-handshakes", .run = end_handshakes },
 	{ "await-primary", .run = await_primary },
 	{ "reconnect", .run = step_reconnect },

@@ -123,10 +123,14 @@ static int extend(struct step_context *ctx, struct ferry_error *err)
  */
 static int move_metadata(struct step_context *ctx, struct ferry_error *err)
 {
+	int r;
+
 	if (drbd_module_major() < 9)
 		return resize_to(ctx, ctx->present, err);
-	return ctx->state.role == DRBD_PRIMARY ? step_require_resync(ctx, err)
-					       : step_reconnect(ctx, err);
+	r = step_require_resync(ctx, err);
+	if (r < 0)
+		return r;
+	return step_reconnect(ctx, err);
 }
 
 static int zero(struct step_context *ctx, struct ferry_error *err)

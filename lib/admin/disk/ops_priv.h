@@ -64,8 +64,11 @@ int step_zero_part(const struct step_context *ctx, const char *path, uint64_t be
 /* Returns where this node puts a new volume, or NULL on error. */
 const struct disk_place *step_find_place(const struct step_context *ctx, struct ferry_error *err);
 
-/* On a disconnected Primary of DRBD 9: make the next connection begin with a resync. */
+/* On a Primary of DRBD 9 with an Outdated peer: make the next connection begin with a resync. */
 int step_require_resync(const struct step_context *ctx, struct ferry_error *err);
+
+/* Resume the open gates that the Primary has suspended for its disconnection. */
+int step_resume_gates(const struct step_context *ctx, struct ferry_error *err);
 
 /* Connect the peers that are StandAlone. */
 int step_reconnect(struct step_context *ctx, struct ferry_error *err);

@@ -111,7 +111,7 @@ static int end_isolation(struct disk_job *job, struct ferry_error *err)
 	/* Until it has met the Primary, a tiebreaker refuses a replica in the new generation. */
 	int r = job->nnodes > 2 ? disk_call_all(job, "await-primary", false, NULL, err) : 0;
 
-	if (r == 0 && (job->nnodes > 2 || !has_drbd9(job)))
+	if (r == 0)
 		r = disk_call_all(job, "reconnect", false, NULL, err);
 	if (r == 0)
 		return disk_call_all(job, "connect", false, NULL, err);
@@ -138,8 +138,8 @@ struct isolated_step {
 };
 
 /*
- * With DRBD 9, the Secondaries disconnect, and their part of the step connects them again, so the
- * Primary is first. With 8.4 they stay connected, and the Primary needs their part to be done.
+ * The Primary is last. With DRBD 9 all disconnect, and its part of the step connects it again.
+ * With 8.4 they stay connected, and it needs the part of the others to be done.
  */
 static int isolate_and_call(void *arg, struct detached *self, struct ferry_error *err)
 {
@@ -155,9 +155,13 @@ static int isolate_and_call(void *arg, struct detached *self, struct ferry_error
 		call_or_warn(forbid_migration, job, was_uneven);
 		return r;
 	}
-	r = disk_call_all(job, "isolate", false, NULL, err);
+	if (has_drbd9(job)) {
+		r = disk_call_all(job, "separate", false, NULL, err);
+		if (r == 0)
+			r = disk_call(job, primary, "isolate", NULL, err);
+	}
 	if (r == 0)
-		r = call_in_order(job, step->name, primary, has_drbd9(job), err);
+		r = call_in_order(job, step->name, primary, false, err);
 	if (r < 0 && job->change.action == DISK_ADD)
 		call_or_warn(undo_attach, job, primary, was_uneven);
 	if (r == 0 && was_uneven)

@@ -368,3 +368,36 @@ take_step() {
 	has_had_effect && never_two_primaries "$resource" && fencing_was_due &&
 		has_equal_replicas "$guest"
 }
+
+# The parts of a test
+
+guests_up() {
+	{ ssh_up && vg_up &&
+		admin "crm_resource -r fencing -p pcmk_delay_base -v 'node1:5s;node2:0s'"; } ||
+		bail_out "cannot prepare the nodes"
+	for guest in $GUESTS; do
+		draw_node=node$((${guest#vm} % 2 + 1))
+		{ ledger_start $draw_node $guest && convert $draw_node $guest >/dev/null; } ||
+			bail_out "$guest does not run"
+	done
+	on_each "$NODES" sync
+	step=0
+}
+
+assert_step() {
+	step=$((step + 1))
+	(take_step) >"$FERRY_LAB_DIR/witness.step$step" 2>&1 3<&-
+	result=$?
+	[ $result = 0 ] || diag "$(cat "$FERRY_LAB_DIR/witness.step$step")"
+	must "$verb $guest $desk $fault $victim $delay $daemon" test $result = 0
+}
+
+assert_replicas() {
+	for guest in $GUESTS; do
+		ok "$guest reads all of its sectors" ledger_writes $guest
+		ok "$guest has lost no write" ledger_is_sound $guest
+		ok "$guest has equal replicas" has_equal_replicas $guest
+		ok "$guest never had two Primaries" never_two_primaries "$(drbd_of $guest)"
+	done
+	ok "DRBD has seen no split brain" no_split_brain
+}

@@ -74,7 +74,7 @@ inject node1 ferry disk-connect
 continue_helper node1 ferry
 wait $!
 succeeds "it is undone" node1 disk add vm1 sda 8M --abort
-if has_drbd9; then fail_attach node1 node2 vdb; else fail_attach node2 node1 vdb; fi
+fail_attach node2 node1 vdb
 is "so neither keeps it" "$(volume_counts)" "1 1"
 ok "and the guest stays redundant" redundant vm1
 ferry_killed disk-connect node1 disk add vm1 vdb 8M

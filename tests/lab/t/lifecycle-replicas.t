@@ -20,7 +20,7 @@ on -t 120 node1 'virsh -q start vm1' >/dev/null
 
 changes() {
 	must "the replicas are in order" replicas_whole
-	fail_attach node1 node2 sda
+	fail_attach node2 node1 sda
 	is "no node keeps it" "$(volume_counts)" "1 1 1"
 	must "the guest stays redundant" redundant vm1
 	succeeds "a disk is added" node3 disk add vm1 sda 8M
@@ -47,9 +47,11 @@ inject node3 ferry disk-move stop
 on -t 300 node3 'ferry disk grow vm1 sda +8M' >"$FERRY_LAB_DIR/grow" 2>&1 &
 growing=$!
 must "growing it has disconnected the nodes" wait_until "that" 60 injected node3 ferry disk-move
+must "the Primary goes on alone" wait_until "the ban" 120 ban_exempts node1 vm1 node1
+must "... and writes" witness_ticks vg0 5
 met=$(meetings)
 cut_between node1 node3
-on node2 'drbdadm connect vm1:node1 && drbdadm wait-sync vm1:node1'
+on node1 'drbdadm connect vm1:node2 && drbdadm wait-sync vm1:node2'
 continue_helper node3 ferry
 ok "the tiebreaker reaches only the Secondary" wait_until "that" 10 have_met
 is "... and not the Primary" "$(on node3 'drbdadm cstate vm1:node1')" Connecting

@@ -27,32 +27,12 @@ draw_steps() {
 	done
 }
 
-{ ssh_up && vg_up && admin "crm_resource -r fencing -p pcmk_delay_base -v 'node1:5s;node2:0s'"; } ||
-	bail_out "cannot prepare the nodes"
-for guest in $GUESTS; do
-	draw_node=node$((${guest#vm} % 2 + 1))
-	{ ledger_start $draw_node $guest && convert $draw_node $guest >/dev/null; } ||
-		bail_out "$guest does not run"
-done
-on_each "$NODES" sync
-
+guests_up
 diag "seed $seed; a step is: VERB GUEST DESK FAULT VICTIM DELAY DAEMON"
 draw_steps >"$FERRY_LAB_DIR/steps"
-step=0
 while read -r verb guest desk fault victim delay daemon <&3; do
-	step=$((step + 1))
-	(take_step) >"$FERRY_LAB_DIR/witness.step$step" 2>&1 3<&-
-	result=$?
-	[ $result = 0 ] || diag "$(cat "$FERRY_LAB_DIR/witness.step$step")"
-	must "$verb $guest $desk $fault $victim $delay $daemon" test $result = 0
+	assert_step
 done 3<"${FERRY_LAB_REPLAY:-$FERRY_LAB_DIR/steps}"
 must "there were steps" test $step -gt 0
-
-for guest in $GUESTS; do
-	ok "$guest reads all of its sectors" ledger_writes $guest
-	ok "$guest has lost no write" ledger_is_sound $guest
-	ok "$guest has equal replicas" has_equal_replicas $guest
-	ok "$guest never had two Primaries" never_two_primaries "$(drbd_of $guest)"
-done
-ok "DRBD has seen no split brain" no_split_brain
+assert_replicas
 test_end
