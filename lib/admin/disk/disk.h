@@ -34,6 +34,7 @@ struct disk_job {
 	unsigned int nnodes;
 	struct disk_node nodes[DRBD_MAX_PEERS + 1]; /* the guest's home is the first */
 	struct disk_change change;
+	char primary[NAME_SIZE]; /* host name of the node that is held as Primary, or "" */
 	bool is_resumed; /* CHANGE is from a journal */
 	char *pending; /* why a new disk waits for a restart, or NULL */
 };

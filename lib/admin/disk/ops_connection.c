@@ -70,10 +70,12 @@ static int drop_peer(const struct step_context *ctx, const struct drbd_peer *pee
  */
 static int separate_secondaries(struct step_context *ctx, struct ferry_error *err)
 {
+	const char *primary = json_get_string(ctx->args, "primary");
 	int r = 0;
 
 	drbd_for_each_peer (peer, &ctx->state)
-		if (r == 0 && ctx->state.role != DRBD_PRIMARY && peer->role != DRBD_PRIMARY)
+		if (r == 0 && ctx->state.role != DRBD_PRIMARY && peer->role != DRBD_PRIMARY &&
+		    !g_str_equal(peer->name, primary))
 			r = drop_peer(ctx, peer, err);
 	return r;
 }
@@ -115,6 +117,8 @@ static int isolate_primary(struct step_context *ctx, struct ferry_error *err)
 	if (ctx->state.role != DRBD_PRIMARY)
 		return 0;
 	r = change_gates(ctx, GATE_OPEN, devmapper_suspend, err);
+	if (r == 0)
+		r = step_refresh(ctx, err);
 	if (r == 0)
 		r = require_local_data(ctx, err);
 	if (r == 0) {

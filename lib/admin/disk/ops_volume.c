@@ -195,6 +195,8 @@ static int attach(struct step_context *ctx, struct ferry_error *err)
 	if (r == 0)
 		r = step_edit_file(ctx, ctx->wanted, err);
 	if (r == 0)
+		r = step_require_resync(ctx, err);
+	if (r == 0)
 		r = drbd_up(ctx->change.resource, ctx->deadline, err);
 	if (r == 0)
 		r = step_refresh(ctx, err);
@@ -205,8 +207,6 @@ static int attach(struct step_context *ctx, struct ferry_error *err)
 		r = drbd_lift_quorum(ctx->change.resource, ctx->deadline, err);
 	if (r == 0 && !ctx->conf.is_tiebreaker && ctx->index >= 0)
 		r = join(ctx, err);
-	if (r == 0)
-		r = step_require_resync(ctx, err);
 	/* The next monitor would stop the whole resource for half a volume. */
 	if (r < 0 && step_refresh(ctx, NULL) == 0)
 		call_or_warn(detach, ctx);

@@ -97,6 +97,7 @@ int disk_call(struct disk_job *job, const struct disk_node *node, const char *st
 
 		json_add_string(args, "step", step);
 		json_add_string(args, "xml", xml);
+		json_add_string(args, "primary", job->primary);
 		json_add_u64(args, "done", done);
 		r = admin_guest_call(job->guest, node->name, &disk_op_step, args, &reply, err);
 		if (!job->pending)

@@ -42,21 +42,20 @@ static int hold_primary(struct disk_job *job, const struct disk_node **ret_node,
 	array_for_each (node, job->nodes, job->nnodes)
 		if (json_get_bool(node->facts, "primary"))
 			*ret_node = node;
+	g_strlcpy(job->primary, json_get_string((*ret_node)->facts, "host"), sizeof job->primary);
 	return disk_require_nodes(job, err);
 }
 
-/* Run STEP on the PRIMARY, and either before or after that on the other nodes. */
-static int call_in_order(struct disk_job *job, const char *step, const struct disk_node *primary,
-			 bool primary_first, struct ferry_error *err)
+/* Run STEP on all nodes but the PRIMARY. */
+static int call_others(struct disk_job *job, const char *step, const struct disk_node *primary,
+		       struct ferry_error *err)
 {
-	int r = primary_first ? disk_call(job, primary, step, NULL, err) : 0;
+	int r = 0;
 
 	array_for_each (node, job->nodes, job->nnodes)
 		if (r == 0 && node != primary)
 			r = disk_call(job, node, step, NULL, err);
-	if (r < 0 || primary_first)
-		return r;
-	return disk_call(job, primary, step, NULL, err);
+	return r;
 }
 
 static void reconnect_after_failure(struct disk_job *job)
@@ -96,7 +95,9 @@ static int detach_everywhere(struct disk_job *job, const struct disk_node *prima
 	else if (was_uneven)
 		r = drop_uneven_connection(job, primary, err);
 	if (r == 0)
-		r = call_in_order(job, "detach", primary, true, err);
+		r = disk_call(job, primary, "detach", NULL, err);
+	if (r == 0)
+		r = call_others(job, "detach", primary, err);
 	if (r == 0)
 		r = disk_call_all(job, "reconnect", false, NULL, err);
 	if (r < 0)
@@ -161,7 +162,12 @@ static int isolate_and_call(void *arg, struct detached *self, struct ferry_error
 			r = disk_call(job, primary, "isolate", NULL, err);
 	}
 	if (r == 0)
-		r = call_in_order(job, step->name, primary, false, err);
+		r = call_others(job, step->name, primary, err);
+	/* The Primary's return to one Secondary would outdate another that is connected to that. */
+	if (r == 0 && job->nnodes > 2)
+		r = call_others(job, "separate", primary, err);
+	if (r == 0)
+		r = disk_call(job, primary, step->name, NULL, err);
 	if (r < 0 && job->change.action == DISK_ADD)
 		call_or_warn(undo_attach, job, primary, was_uneven);
 	if (r == 0 && was_uneven)

@@ -24,9 +24,11 @@ break_superblock() {
 }
 
 # If DRBD finds this as it loses the peer, it fails the guest's I/O, so the guest must fail over.
+# LVM would scan the suspended device, and so is not asked for the volume's name.
 lose_volume() {
 	[ "$event" != gates-suspended ] || { may_boot "$guest" && ledger_may_fail "$guest"; }
-	fail_volume "$victim"
+	volume=/dev/vg0/$resource-drbd0
+	run "$victim" "dmsetup wipe_table --force $volume"
 }
 
 writes_alone() {
