@@ -23,10 +23,10 @@ break_superblock() {
 		dmsetup resume $volume"
 }
 
-# If DRBD finds this as it loses the peer, it fails the guest's I/O, so the guest must fail over.
+# DRBD finds this before the peer is back, and fails the guest's I/O. So the guest must fail over.
 # LVM would scan the suspended device, and so is not asked for the volume's name.
 lose_volume() {
-	[ "$event" != gates-suspended ] || { may_boot "$guest" && ledger_may_fail "$guest"; }
+	may_boot "$guest" && ledger_may_fail "$guest"
 	volume=/dev/vg0/$resource-drbd0
 	run "$victim" "dmsetup wipe_table --force $volume"
 }
