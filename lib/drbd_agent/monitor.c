@@ -15,6 +15,8 @@
 #include "lib/util/ocf.h"
 
 #define REFRESH_TIMEOUT_MS 8000
+/* How long the connections that ferry disk has dropped are left to it. */
+#define DISK_CHANGE_S 60
 
 int drbd_agent_check_attached(const struct drbd_state *state, struct ferry_error *err)
 {
@@ -111,7 +113,8 @@ static void refresh_config_and_connection(const struct drbd_agent_opts *opts,
 		return;
 	drbd_reject_unknown_volumes(state, deadline);
 	drbd_resend_missed_writes(state, deadline);
-	call_or_warn(drbd_restart_stalled_resync, state, deadline);
+	if (!fence_file_is_recent(opts->resource, FENCE_FILE_PLANNED, DISK_CHANGE_S))
+		call_or_warn(drbd_restart_stalled_resync, state, deadline);
 	call_or_warn(drbd_reconnect, state, deadline);
 }
 

@@ -126,8 +126,11 @@ static int isolate_primary(struct step_context *ctx, struct ferry_error *err)
 		fence_file_mark(ctx->change.resource, FENCE_FILE_PLANNED);
 	}
 	drbd_for_each_peer (peer, &ctx->state)
-		if (r == 0)
-			r = drop_peer(ctx, peer, err);
+		if (r == 0) {
+			/* If the command dies with its node, the monitor connects again. */
+			drbd_disconnect_briefly(ctx->change.resource, peer, ctx->deadline, NULL);
+			r = drbd_make_standalone(ctx->change.resource, peer, ctx->deadline, err);
+		}
 	resumed = step_resume_gates(ctx, r < 0 ? NULL : err);
 	return r < 0 ? r : resumed;
 }
