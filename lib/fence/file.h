@@ -20,7 +20,7 @@ enum fence_file {
 	FENCE_FILE_CLEAR, /* marker: when the CIB was seen to have no ban by this node */
 	FENCE_FILE_BANNED, /* marker: when it was seen to have one */
 	FENCE_FILE_TIMEOUT, /* marker: when a promotion timed out */
-	FENCE_FILE_PLANNED, /* marker: when "ferry disk" began to disconnect the Secondaries */
+	FENCE_FILE_PLANNED, /* marker: when "ferry disk" last disconnected a peer */
 	FENCE_FILE_WATCHED, /* marker: the last run of Pacemaker that could trust the disk */
 };
 

@@ -56,10 +56,12 @@ static int require_local_data(struct step_context *ctx, struct ferry_error *err)
 			  ctx->change.resource);
 }
 
+/* If the command dies with its node, the monitor connects PEER again. */
 static int drop_peer(const struct step_context *ctx, const struct drbd_peer *peer,
 		     struct ferry_error *err)
 {
-	drbd_disconnect_peer(ctx->change.resource, peer, true, ctx->deadline, NULL);
+	fence_file_mark(ctx->change.resource, FENCE_FILE_PLANNED);
+	drbd_disconnect_briefly(ctx->change.resource, peer, ctx->deadline, NULL);
 	return drbd_make_standalone(ctx->change.resource, peer, ctx->deadline, err);
 }
 
@@ -121,16 +123,11 @@ static int isolate_primary(struct step_context *ctx, struct ferry_error *err)
 		r = step_refresh(ctx, err);
 	if (r == 0)
 		r = require_local_data(ctx, err);
-	if (r == 0) {
+	if (r == 0)
 		trace_event("gates-suspended", "%s", ctx->change.resource);
-		fence_file_mark(ctx->change.resource, FENCE_FILE_PLANNED);
-	}
 	drbd_for_each_peer (peer, &ctx->state)
-		if (r == 0) {
-			/* If the command dies with its node, the monitor connects again. */
-			drbd_disconnect_briefly(ctx->change.resource, peer, ctx->deadline, NULL);
-			r = drbd_make_standalone(ctx->change.resource, peer, ctx->deadline, err);
-		}
+		if (r == 0)
+			r = drop_peer(ctx, peer, err);
 	resumed = step_resume_gates(ctx, r < 0 ? NULL : err);
 	return r < 0 ? r : resumed;
 }
@@ -150,8 +147,10 @@ static int end_handshakes(struct step_context *ctx, struct ferry_error *err)
 			       ? 0
 			       : drbd_drop_connection(ctx->change.resource, ctx->deadline, err);
 	drbd_for_each_peer (peer, &ctx->state)
-		if (r == 0 && !peer->connected)
-			r = drop_peer(ctx, peer, err);
+		if (r == 0 && !peer->connected) {
+			drbd_disconnect_peer(ctx->change.resource, peer, true, ctx->deadline, NULL);
+			r = drbd_make_standalone(ctx->change.resource, peer, ctx->deadline, err);
+		}
 	return r;
 }
 

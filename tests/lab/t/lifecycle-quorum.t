@@ -1,0 +1,43 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: three-hosts
+# drbd: 9
+# wants: faults
+# ferry disk disconnects three replicas from each other. The Primary loses power just then, and the
+# command with it. Neither Secondary has quorum until the two are connected again.
+
+. "${FERRY_LAB:?}/lib.sh"
+export FERRY_LAB_DISK_MIB=128
+test_lab lifecycle-quorum
+{ ssh_up && vg_up && ledger_start node1 vm1; } || bail_out "the ordinary guest does not start"
+must "convert" convert_guest node1 vm1 --peer node2 --peer node3 --network 10.78.0.0/24
+
+has_rebooted() { [ "$(ledger_boot vm1)" != "$boot" ]; }
+
+# interrupt EVENT ARGUMENT...: run "ferry disk" on the guest's node, which loses power at EVENT
+interrupt() {
+	event=$1 at=$(ledger_node vm1) boot=$(ledger_boot vm1)
+	shift
+	must "$event: the replicas are in order" replicas_whole
+	inject "$at" ferry "$event" stop
+	on -t 300 "$at" "ferry disk $*" >/dev/null 2>&1 &
+	changing=$!
+	must "$event: ferry disk $1 gets there" wait_until "that" 120 injected "$at" ferry "$event"
+	admin_on "$(peer_of "$at")"
+	lose_power "$at"
+	wait $changing
+	must "$event: the guest boots while $at is away" wait_until "that" 240 has_rebooted
+	ok "$event: it reads all of its sectors" ledger_writes vm1
+	must "$event: $at rejoins" replicas_rejoin "$at"
+	wait_dc_idle 120
+	succeeds "$event: the command goes on" "$(ledger_node vm1)" disk "$@"
+}
+
+interrupt disk-isolate grow vm1 vda 20M
+interrupt disk-attach add vm1 sda 8M
+ok "the replicas are in order" replicas_whole
+ok "no acknowledged write is lost" ledger_is_sound vm1
+on "$(ledger_node vm1)" 'virsh -q suspend vm1' >/dev/null
+sums=$(replica_sums node1) || bail_out "node1 does not answer"
+for node in node2 node3; do is "$node has the same data" "$(replica_sums $node)" "$sums"; done
+ok "DRBD has seen no split brain" no_split_brain
+test_end
