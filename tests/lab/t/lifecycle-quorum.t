@@ -3,7 +3,7 @@
 # drbd: 9
 # wants: faults
 # ferry disk disconnects three replicas from each other. The Primary loses power just then, and the
-# command with it. Neither Secondary has quorum until the two are connected again.
+# command with it. The guest must fail over, and the two survivors must connect again.
 
 . "${FERRY_LAB:?}/lib.sh"
 export FERRY_LAB_DISK_MIB=128
@@ -12,6 +12,7 @@ test_lab lifecycle-quorum
 must "convert" convert_guest node1 vm1 --peer node2 --peer node3 --network 10.78.0.0/24
 
 has_rebooted() { [ "$(ledger_boot vm1)" != "$boot" ]; }
+has_two_replicas() { prints peer-disk:UpToDate on "$(ledger_node vm1)" 'drbdsetup status vm1'; }
 
 # interrupt EVENT ARGUMENT...: run "ferry disk" on the guest's node, which loses power at EVENT
 interrupt() {
@@ -27,6 +28,7 @@ interrupt() {
 	wait $changing
 	must "$event: the guest boots while $at is away" wait_until "that" 240 has_rebooted
 	ok "$event: it reads all of its sectors" ledger_writes vm1
+	ok "$event: the other survivor replicates it" wait_until "that" 240 has_two_replicas
 	must "$event: $at rejoins" replicas_rejoin "$at"
 	wait_dc_idle 120
 	succeeds "$event: the command goes on" "$(ledger_node vm1)" disk "$@"
