@@ -11,7 +11,7 @@ AM_CPPFLAGS = -I$(top_srcdir) -D_GNU_SOURCE \
 	$(BLKID_CFLAGS) $(CAPNG_CFLAGS) $(DEVMAPPER_CFLAGS) $(GLIB_CFLAGS) $(GNUTLS_CFLAGS) \
 	$(JSONC_CFLAGS) $(LIBVIRT_CFLAGS) $(LIBXML_CFLAGS) $(PACEMAKER_CFLAGS) $(QB_CFLAGS) \
 	$(SECCOMP_CFLAGS) $(SYSTEMD_CFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS)
-AM_CFLAGS = -std=gnu11 $(WARN_CFLAGS) $(SANITIZE_FLAGS)
+AM_CFLAGS = $(STD_CFLAGS) $(WARN_CFLAGS) $(SANITIZE_FLAGS)
 
 # Every program is offered every library, and keeps those that it calls: monitors run often, and
 # pay for each library that they load.

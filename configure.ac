@@ -131,6 +131,10 @@ FERRY_FEATURE([xen], [Xen guests, which need libvirt's driver for Xen])
 AS_IF([test "$enable_xen" = no], [AC_DEFINE([FERRY_WITHOUT_XEN], [1], [Xen guests are refused.])])
 
 # --- Kinds of build -------------------------------------------------------------------------------
+# The sources are C23, but for what the compilers of Debian 12, EL9 and SLES 15 lack.
+FERRY_FLAGS([STD_CFLAGS], [-std=gnu23])
+: "${STD_CFLAGS:=-std=gnu11}"
+
 FERRY_FLAGS([WARN_CFLAGS],
   [-Wall -Wextra -Wshadow -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes -Wundef dnl
    -Wno-unused-parameter])

@@ -78,7 +78,7 @@ ferry_container_SOURCES = $(HELPER_COMMON) \
 
 # Without sanitizers, whose shadow memory CRIU would dump.
 ferry_trial_SOURCES = helpers/container/trial.c
-ferry_trial_CFLAGS = -std=gnu11 $(WARN_CFLAGS)
+ferry_trial_CFLAGS = $(STD_CFLAGS) $(WARN_CFLAGS)
 ferry_trial_LDFLAGS =
 ferry_trial_LDADD =
 
