@@ -147,15 +147,16 @@ static int end_handshakes(struct step_context *ctx, struct ferry_error *err)
 			       ? 0
 			       : drbd_drop_connection(ctx->change.resource, ctx->deadline, err);
 	drbd_for_each_peer (peer, &ctx->state)
-		if (r == 0 && !peer->connected) {
-			drbd_disconnect_peer(ctx->change.resource, peer, true, ctx->deadline, NULL);
-			r = drbd_make_standalone(ctx->change.resource, peer, ctx->deadline, err);
-		}
+		if (r == 0 && !peer->connected)
+			r = drop_peer(ctx, peer, err);
 	return r;
 }
 
 int step_reconnect(struct step_context *ctx, struct ferry_error *err)
 {
+	/* The monitor may repair connections again. A Primary's handler still needs the marker. */
+	if (ctx->state.role != DRBD_PRIMARY)
+		fence_file_expire(ctx->change.resource, FENCE_FILE_PLANNED);
 	return drbd_standalone(&ctx->state) ? drbd_connect(&ctx->state, ctx->deadline, err) : 0;
 }
 
