@@ -17,3 +17,9 @@ int disk_load(struct disk_job *job, const struct disk_request *request, struct f
 
 /* Fail unless all nodes have answered. */
 int disk_require_nodes(const struct disk_job *job, struct ferry_error *err);
+
+/*
+ * Whether several nodes may give up a new volume while another is away. The volume has no data,
+ * because no node commits before all journals say that the nodes have the same volumes.
+ */
+bool disk_can_undo_partly(const struct disk_job *job);

@@ -137,6 +137,12 @@ int disk_require_nodes(const struct disk_job *job, struct ferry_error *err)
 	return 0;
 }
 
+bool disk_can_undo_partly(const struct disk_job *job)
+{
+	return job->is_resumed && job->change.action == DISK_ADD && job->change.uneven &&
+	       !job->change.committed && job->nnodes > 2;
+}
+
 int disk_load(struct disk_job *job, const struct disk_request *request, struct ferry_error *err)
 {
 	struct disk_change *change = &job->change;
@@ -179,6 +185,8 @@ static int check_ready(const struct disk_job *job, const struct disk_request *re
 	const struct admin_guest *guest = job->guest;
 	int r = disk_require_nodes(job, err);
 
+	if (r < 0 && disk_can_undo_partly(job))
+		return error_wrap(err, r, "only --abort lets the remaining nodes replicate now");
 	if (r == 0)
 		r = admin_guest_require_steady(guest, err);
 	if (r < 0)

@@ -46,14 +46,14 @@ static int hold_primary(struct disk_job *job, const struct disk_node **ret_node,
 	return disk_require_nodes(job, err);
 }
 
-/* Run STEP on all nodes but the PRIMARY. */
+/* Run STEP on all nodes that have answered, but the PRIMARY. */
 static int call_others(struct disk_job *job, const char *step, const struct disk_node *primary,
 		       struct ferry_error *err)
 {
 	int r = 0;
 
 	array_for_each (node, job->nodes, job->nnodes)
-		if (r == 0 && node != primary)
+		if (r == 0 && node != primary && node->facts)
 			r = disk_call(job, node, step, NULL, err);
 	return r;
 }
@@ -61,7 +61,8 @@ static int call_others(struct disk_job *job, const char *step, const struct disk
 static void reconnect_after_failure(struct disk_job *job)
 {
 	array_for_each (node, job->nodes, job->nnodes)
-		disk_call(job, node, "reconnect", NULL, NULL);
+		if (node->facts)
+			disk_call(job, node, "reconnect", NULL, NULL);
 }
 
 static bool has_drbd9(const struct disk_job *job)
@@ -363,6 +364,20 @@ static int undo_size(struct disk_job *job, struct ferry_error *err)
 	return write_size(job, err);
 }
 
+/* The nodes that answer give up the volume, so that they can connect. Nothing is deleted. */
+static int undo_partly(void *data, struct detached *self, struct ferry_error *err)
+{
+	struct disk_job *job = data;
+	const int r = detach_everywhere(job, job->nodes, true, err);
+
+	if (r < 0)
+		return r;
+	return error_wrap(err, disk_require_nodes(job, err),
+			  "the nodes that answer have given up %s; to finish, run this again when "
+			  "all do",
+			  job->change.target);
+}
+
 static int undo(struct disk_job *job, struct ferry_error *err)
 {
 	const bool was_uneven = job->change.uneven;
@@ -370,6 +385,8 @@ static int undo(struct disk_job *job, struct ferry_error *err)
 
 	if (job->change.action == DISK_GROW)
 		return undo_size(job, err);
+	if (disk_can_undo_partly(job) && disk_require_nodes(job, NULL) < 0)
+		return detach_run(undo_partly, job, err);
 	/* A node that is away may know that the change is committed. */
 	r = disk_require_nodes(job, err);
 	if (r < 0)

@@ -13,6 +13,11 @@ must "convert" convert_guest node1 vm1 --peer node2 --peer node3 --network 10.78
 
 has_rebooted() { [ "$(ledger_boot vm1)" != "$boot" ]; }
 has_two_replicas() { prints peer-disk:UpToDate on "$(ledger_node vm1)" 'drbdsetup status vm1'; }
+survivors_with_volume() {
+	for node in $NODES; do
+		[ "$node" = "$at" ] || on "$node" 'drbdsetup events2 --now vm1' || echo no answer
+	done | awk '/^no answer/ { n = -9 } /^exists device .* volume:1 / { n++ } END { print n + 0 }'
+}
 
 # interrupt EVENT ARGUMENT...: run "ferry disk" on the guest's node, which loses power at EVENT
 interrupt() {
@@ -28,6 +33,14 @@ interrupt() {
 	wait $changing
 	must "$event: the guest boots while $at is away" wait_until "that" 240 has_rebooted
 	ok "$event: it reads all of its sectors" ledger_writes vm1
+	if [ "$event" = disk-attach ]; then
+		is "only one survivor has the new volume" "$(survivors_with_volume)" 1
+		ferry "$(ledger_node vm1)" disk "$@"
+		expect_result "the command advises --abort" 1 'only --abort'
+		ferry "$(ledger_node vm1)" disk "$@" --abort
+		expect_result "which does what it can without $at" 1 'have given up sda'
+		is "neither has the volume" "$(survivors_with_volume)" 0
+	fi
 	ok "$event: the other survivor replicates it" wait_until "that" 240 has_two_replicas
 	must "$event: $at rejoins" replicas_rejoin "$at"
 	wait_dc_idle 120
