@@ -19,7 +19,7 @@ int disk_load(struct disk_job *job, const struct disk_request *request, struct f
 int disk_require_nodes(const struct disk_job *job, struct ferry_error *err);
 
 /*
- * Whether several nodes may give up a new volume while another is away. The volume has no data,
- * because no node commits before all journals say that the nodes have the same volumes.
+ * Whether only some of the replicas that answer have a new volume, and may give it up while another
+ * is away. It has no data, because no node commits while any journal says that the volumes differ.
  */
 bool disk_can_undo_partly(const struct disk_job *job);

@@ -139,8 +139,18 @@ int disk_require_nodes(const struct disk_job *job, struct ferry_error *err)
 
 bool disk_can_undo_partly(const struct disk_job *job)
 {
-	return job->is_resumed && job->change.action == DISK_ADD && job->change.uneven &&
-	       !job->change.committed && job->nnodes > 2;
+	const struct disk_change *change = &job->change;
+	bool some_have = false, some_lack = false;
+
+	if (!job->is_resumed || change->action != DISK_ADD || !change->uneven || change->committed)
+		return false;
+	array_for_each (node, job->nodes, job->nnodes) {
+		if (disk_get_volume(node, change->volume))
+			some_have = true;
+		else if (disk_get_volume(node, 0))
+			some_lack = true;
+	}
+	return some_have && some_lack;
 }
 
 int disk_load(struct disk_job *job, const struct disk_request *request, struct ferry_error *err)

@@ -368,8 +368,10 @@ static int undo_size(struct disk_job *job, struct ferry_error *err)
 static int undo_partly(void *data, struct detached *self, struct ferry_error *err)
 {
 	struct disk_job *job = data;
-	const int r = detach_everywhere(job, job->nodes, true, err);
+	int r = forbid_migration(job, true, err);
 
+	if (r == 0)
+		r = detach_everywhere(job, job->nodes, true, err);
 	if (r < 0)
 		return r;
 	return error_wrap(err, disk_require_nodes(job, err),
