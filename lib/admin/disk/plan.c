@@ -153,10 +153,29 @@ bool disk_can_undo_partly(const struct disk_job *job)
 	return some_have && some_lack;
 }
 
+/* A node that was replaced during a change, and has been added again, still has its journal. */
+static int check_journal(const struct disk_job *job, const char *node, struct ferry_error *err)
+{
+	const struct disk_change *change = &job->change;
+
+	domxml_for_each_disk (disk, job->guest->def)
+		if (domxml_gate_volume(disk, change->resource) == (int)change->volume &&
+		    (!g_str_equal(disk->target, change->target) ||
+		     (change->action == DISK_ADD && !change->committed)))
+			return error_fail(err, ESTALE,
+					  "%s has an obsolete journal, for volume %u is now the "
+					  "disk "
+					  "%s; delete %s/%s.json there",
+					  node, change->volume, disk->target, vm_disk_journal.dir,
+					  change->domain);
+	return 0;
+}
+
 int disk_load(struct disk_job *job, const struct disk_request *request, struct ferry_error *err)
 {
 	struct disk_change *change = &job->change;
 	struct json_object *journal = NULL;
+	const char *holder = NULL;
 	int r = disk_survey(job, err);
 
 	array_for_each (node, job->nodes, job->nnodes) {
@@ -165,8 +184,10 @@ int disk_load(struct disk_job *job, const struct disk_request *request, struct f
 		/* An earlier guest of this name may have left one. */
 		if (g_str_equal(json_get_string(found, "uuid"), job->guest->def->uuid) &&
 		    g_str_equal(json_get_string(found, "resource"), job->guest->resource) &&
-		    !json_get_bool(journal, "committed"))
+		    !json_get_bool(journal, "committed")) {
 			journal = found;
+			holder = node->name;
+		}
 	}
 	job->is_resumed = journal != NULL;
 	if (r < 0 || !journal)
@@ -174,6 +195,9 @@ int disk_load(struct disk_job *job, const struct disk_request *request, struct f
 	r = disk_change_from_json(journal, change, err);
 	if (r < 0)
 		return error_wrap(err, r, "the journal in %s", vm_disk_journal.dir);
+	r = check_journal(job, holder, err);
+	if (r < 0)
+		return r;
 	if (change->action == request->action && g_str_equal(change->target, request->target) &&
 	    (request->bytes == 0 ||
 	     request->bytes == (request->is_increase ? change->increase : change->bytes)))

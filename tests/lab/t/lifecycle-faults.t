@@ -84,11 +84,17 @@ is "the aborts have left nothing" "$(state)" "$before"
 
 ferry_killed disk-attach node2 disk add vm1 vdb 8M
 ok "ferry status says how to finish" prints 'ferry disk add vm1 vdb 8M' attention
+journal=/var/lib/ferry/disk/vm1.json
+must "a copy of the journal is kept" on node2 "cp $journal /root/journal"
 refused 1 'another change' disk grow vm1 vda +8M
 refused 1 'cannot migrate until|not connected' migrate vm1 node2
 ferry_killed disk-plug node1 disk add vm1 vdb 8M
 refused 1 'no longer be undone' disk add vm1 vdb 8M --abort
 succeeds "it is finished" node2 disk add vm1 vdb 8M
+must "a node comes back with that journal" on node2 "cp /root/journal $journal"
+refused 1 "node2 has an obsolete journal.*delete $journal" disk add vm1 vdb 8M --abort
+is "the disk is kept" "$(volume_counts)" "2 2"
+on node2 "rm $journal"
 succeeds "a thin disk grows" node2 disk grow vm1 vdb 1G
 is "without taking space" "$(allocated vm1-drbd1)" "0 0"
 qemu_io() {
