@@ -229,8 +229,8 @@ static int finish_restart(const struct drbd_state *state, struct ferry_deadline 
 			continue;
 		if (strcmp(peer->connection, "Disconnecting") == 0)
 			return 0;
-		/* STATE may be older than a handler's disconnection. */
-		if (peer->connected &&
+		/* STATE may be older than the disconnection by a handler or by ferry disk. */
+		if (strcmp(peer->connection, "StandAlone") != 0 &&
 		    statefile_is_recent(&restart_file, state->resource, STALL_TIMEOUT_S))
 			return 0;
 		if (r == 0 && state->npeers > 1)
