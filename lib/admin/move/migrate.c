@@ -181,6 +181,8 @@ static const char *describe_failure(const struct move *move, const char *source)
 		return traced;
 	if (state->failed_parts->len > 0 || (move->was_busy && state->noted_node[0]))
 		return problems_text(state->attention, 0);
+	if (!move_is_on(move, source) && !move_is_active(move))
+		return "it has left its node, but is not running";
 	return "Pacemaker has not moved it";
 }
 
