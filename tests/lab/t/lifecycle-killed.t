@@ -61,7 +61,9 @@ ok "an agent cleans up after that too" \
 succeeds "the command is finished" node1 disk grow vm1 vda 24M
 is "the disk has grown" "$(guest_mib vda)" 24
 
+migration_suspend node1 vm1
 succeeds "the guest migrates" node1 migrate vm1
+migration_resume node2 vm1
 ok "it writes" witness_ticks vg0 5
 ok "it has kept its memory" witness_since vg0 "$since"
 none "no action has failed" failures
