@@ -40,8 +40,12 @@ interrupt() {
 		ferry "$(ledger_node vm1)" disk "$@" --abort
 		expect_result "which does what it can without $at" 1 'have given up sda'
 		is "neither has the volume" "$(survivors_with_volume)" 0
+		must "the guest still writes" ledger_writes vm1
+		# A replica without the volume is refused a promotion, and Pacemaker then stops it.
+		! prints 'run: ferry recover vm1' attention >/dev/null ||
+			succeeds "it is started as advised" "$(ledger_node vm1)" recover vm1
 	fi
-	ok "$event: the other survivor replicates it" wait_until "that" 240 has_two_replicas
+	ok "$event: the other survivor replicates it" wait_until "that" 90 has_two_replicas
 	must "$event: $at rejoins" replicas_rejoin "$at"
 	wait_dc_idle 120
 	succeeds "$event: the command goes on" "$(ledger_node vm1)" disk "$@"
