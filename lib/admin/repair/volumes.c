@@ -187,6 +187,23 @@ static char *read_metadata(const struct rebuild *rebuild, const struct volume *v
 	return NULL;
 }
 
+/*
+ * If a disk fails just after its volume was extended, internal metadata stays at the old end. Move
+ * it, as a start of the replica would. Returns false if drbdmeta finds none there.
+ */
+static bool move_metadata(const struct rebuild *rebuild, const struct volume *volume)
+{
+	g_autofree char *minor = g_strdup_printf("%d", volume->minor);
+
+	if (volume->is_new || volume->meta.path[0] || rebuild->for_convert)
+		return false;
+	for (const char *const *format = ARGV("v09", "v08"); *format; format++)
+		if (RUN(rebuild->deadline, NULL, NULL, "drbdmeta", minor, *format,
+			volume->data.path, "internal", "check-resize") == 0)
+			return true;
+	return false;
+}
+
 /* The size that the metadata gives the DRBD device, or UINT64_MAX if that is unknown. */
 static uint64_t read_last_size(const struct rebuild *rebuild, const struct volume *volume)
 {
@@ -681,8 +698,11 @@ static int read_volume(struct rebuild *rebuild, unsigned int i, struct json_obje
 	volume->meta.bytes = replica_size_of_metadata(volume->bytes);
 	volume->meta.may_overwrite = g_strv_contains(overwrite, volume->meta.path);
 	/* For ferry convert, the external metadata of a volume that is lost is evidence too. */
-	if (!rebuild->state.exists && !volume->data.may_overwrite &&
-	    (access(volume->data.path, F_OK) == 0 || rebuild->for_convert))
+	if (rebuild->state.exists || volume->data.may_overwrite ||
+	    (access(volume->data.path, F_OK) < 0 && !rebuild->for_convert))
+		return 0;
+	volume->history = read_metadata(rebuild, volume, "get-gi");
+	if (!volume->history && move_metadata(rebuild, volume))
 		volume->history = read_metadata(rebuild, volume, "get-gi");
 	return 0;
 }

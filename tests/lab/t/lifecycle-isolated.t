@@ -37,6 +37,8 @@ writes_alone() {
 
 fault_failed_disk() { at_event break_superblock && go_on; }
 fault_lost_disk() { at_event lose_volume && go_on; }
+fault_flaky_disk() { at_event fail_volume "$victim" && go_on; }
+mend_flaky_disk() { mend_failed_disk; }
 fault_power() { at_event kill_node "$victim" && { [ "$desk" = "$victim" ] || go_on; }; }
 fault_hang() { at_event writes_alone && go_on; }
 fault_command() { at_event on_each "$NODES" 'pkill -KILL -x ferry; true'; }
@@ -61,5 +63,6 @@ strike grow vm2 secondary power secondary disk-isolate
 strike disk vm1 primary none primary -
 strike disk vm1 secondary hang primary disk-attach
 strike grow vm1 primary command primary gates-suspended
+strike grow vm2 secondary flaky_disk secondary disk-extend
 assert_replicas
 test_end
