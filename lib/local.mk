@@ -114,6 +114,8 @@ libferry_a_SOURCES += \
 	lib/drbd/sections.c \
 	lib/drbd/sections.h \
 	lib/drbd/state.c \
+	lib/drbd/superblock.c \
+	lib/drbd/superblock.h \
 	lib/drbd/upgrade.c \
 	lib/drbd/upgrade.h \
 	lib/drbd/watch.c

@@ -15,6 +15,7 @@
 
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
+#include "lib/drbd/superblock.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/run.h"
@@ -158,36 +159,40 @@ static int up_or_adjust(const char *file, const char *resource, struct ferry_dea
 	return record_fencing(resource, deadline, err);
 }
 
-/*
- * If a backing device has grown without DRBD, internal metadata is still at its old end. A volume
- * that is attached is left alone, because this command would resize it.
- */
-static void find_moved_metadata(const char *resource, struct ferry_deadline deadline)
+/* If a backing device has grown without DRBD, internal metadata is still at its old end. */
+static int find_moved_metadata(const char *resource, struct ferry_deadline deadline,
+			       struct ferry_error *err)
 {
-	char path[DRBD_SNAPSHOT_PATH_SIZE];
 	struct drbd_state state;
+	struct drbd_conf conf;
+	int r = 0;
 
-	if (drbd_get_state(resource, deadline, &state, NULL) < 0)
-		return;
+	if (drbd_snapshot_read(resource, &conf) < 0 ||
+	    drbd_get_state(resource, deadline, &state, NULL) < 0)
+		return 0;
 	drbd_for_each_volume (volume, &state) {
-		g_autofree char *name = g_strdup_printf("%s/%d", resource, volume->volume);
+		const int i = drbd_conf_find_volume(&conf, volume->volume);
 
-		if (volume->disk == DRBD_DISKLESS && !volume->client)
-			drbd_run_drbdadm(drbd_snapshot_path(resource, path), "check-resize", name,
-					 deadline, NULL);
+		if (r == 0 && i >= 0 && volume->disk == DRBD_DISKLESS && !volume->client &&
+		    !conf.meta_disks[i][0])
+			r = drbd_move_metadata(volume->minor, conf.disks[i], deadline, err);
 	}
+	return r;
 }
 
 int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	char path[DRBD_SNAPSHOT_PATH_SIZE];
+	int r;
 
 	/* Prefer the full configuration: the snapshot lacks resources named in resync-after. */
 	if (up_or_adjust(NULL, resource, deadline, &cause) == 0)
 		return 0;
 	log_warning("%s; retrying with the configuration snapshot of %s", cause.text, resource);
-	find_moved_metadata(resource, deadline);
+	r = find_moved_metadata(resource, deadline, err);
+	if (r < 0)
+		return r;
 	return up_or_adjust(drbd_snapshot_path(resource, path), resource, deadline, err);
 }
 

@@ -16,6 +16,7 @@
 #include "lib/drbd/files.h"
 #include "lib/drbd/metadata.h"
 #include "lib/drbd/sections.h"
+#include "lib/drbd/superblock.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/cluster_shell.h"
@@ -454,11 +455,13 @@ static int resume(const struct upgrade *upgrade, const struct statefile *journal
 }
 
 /* As an attach does, move internal metadata to the end of a device that has grown. */
-static void follow_resize(const struct upgrade *upgrade, const struct volume *volume)
+static int follow_resize(const struct upgrade *upgrade, const struct volume *volume,
+			 struct ferry_error *err)
 {
-	if (!upgrade->opts->dry_run &&
-	    drbdmeta(upgrade, volume, "v09", "check-resize", NULL, NULL) < 0)
-		drbdmeta(upgrade, volume, "v08", "check-resize", NULL, NULL);
+	if (upgrade->opts->dry_run || !volume->is_internal)
+		return 0;
+	return drbd_move_metadata(atoi(volume->minor), volume->device, upgrade->opts->deadline,
+				  err);
 }
 
 static int upgrade_volume(struct upgrade *upgrade, const struct volume *volume,
@@ -541,9 +544,11 @@ static int read_node_id(const struct upgrade *upgrade, int *ret_id, struct ferry
 		int r;
 
 		/* Metadata that was being rewritten is taken from the journal instead. */
-		if (!statefile_exists(&slots_journal, upgrade->opts->resource))
-			follow_resize(upgrade, volume);
-		r = get_format(upgrade, volume, err);
+		r = !statefile_exists(&slots_journal, upgrade->opts->resource)
+			    ? follow_resize(upgrade, volume, err)
+			    : 0;
+		if (r == 0)
+			r = get_format(upgrade, volume, err);
 		if (r == 9)
 			r = read_dump(upgrade, volume, &dump, &metadata, err);
 		if (r < 0)
@@ -627,8 +632,9 @@ static int upgrade_resource(struct upgrade *upgrade, struct ferry_error *err)
 		return r;
 	r = resume(upgrade, &slots_journal, resume_slots, err);
 	for (unsigned int i = 0; r == 0 && i < upgrade->setup.nvolumes; i++) {
-		follow_resize(upgrade, &upgrade->setup.volumes[i]);
-		r = upgrade_volume(upgrade, &upgrade->setup.volumes[i], err);
+		r = follow_resize(upgrade, &upgrade->setup.volumes[i], err);
+		if (r == 0)
+			r = upgrade_volume(upgrade, &upgrade->setup.volumes[i], err);
 	}
 	return r;
 }

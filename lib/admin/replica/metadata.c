@@ -10,6 +10,7 @@
 #include <sys/ioctl.h>
 
 #include "lib/drbd/drbd.h"
+#include "lib/drbd/superblock.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/run.h"
@@ -17,22 +18,6 @@
 
 #define RELEASE_TIMEOUT_MS 10000
 #define POLL_MS 200
-
-/*
- * The superblock is the last block of internal metadata. drbdmeta cannot set the size in it, nor
- * read it while it is in use. Source: struct meta_data_on_disk of DRBD, which is big-endian.
- */
-#define BLOCK 4096
-#define MAGIC_84 0x8374026b
-#define MAGIC_9 0x8374026d /* the one between is that of an unclean 8.4 */
-
-struct superblock {
-	uint64_t data_sectors;
-	unsigned char identifiers_and_flags[52];
-	uint32_t magic, own_sectors;
-	unsigned char offsets[20];
-	uint32_t max_peers; /* only with MAGIC_9 */
-} __attribute__((aligned(BLOCK)));
 
 /* Zero the last and then the first MiB of PATH, which must not be in use. */
 static int wipe_ends(const char *path, struct ferry_error *err)
@@ -79,31 +64,20 @@ int replica_create_metadata(const char *path, bool external, int minor, int slot
 		   external ? "flex-external" : "internal", "create-md", drbd9 ? peers : NULL);
 }
 
-/* Returns the superblock's offset, or -errno. */
-static off_t read_superblock(int fd, struct superblock *block)
-{
-	const off_t offset = fd < 0 ? 0 : lseek(fd, 0, SEEK_END) / BLOCK * BLOCK - BLOCK;
-	const int r = fd < 0 ? -errno : io_pread_all(fd, block, BLOCK, offset);
-
-	if (r < 0)
-		return r;
-	return be32toh(block->magic) >= MAGIC_84 && be32toh(block->magic) <= MAGIC_9 ? offset
-										     : -ENODATA;
-}
-
 int replica_read_layout(const char *path, struct replica_layout *ret_layout,
 			struct ferry_error *err)
 {
 	ferry_autoclose int fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
-	struct superblock block = { 0 };
-	const off_t offset = read_superblock(fd, &block);
+	struct drbd_superblock block = { 0 };
+	const off_t offset = drbd_superblock_read(fd, &block);
 
 	if (offset < 0)
 		return error_errno(err, (int)offset, "cannot read DRBD's metadata at the end of %s",
 				   path);
-	ret_layout->data_bytes =
-		(uint64_t)MAX(offset + BLOCK - (off_t)be32toh(block.own_sectors) * 512, 0);
-	ret_layout->slots = be32toh(block.magic) == MAGIC_9 ? be32toh(block.max_peers) : 1;
+	ret_layout->data_bytes = (uint64_t)MAX(offset + DRBD_SUPERBLOCK_BYTES -
+						       (off_t)be32toh(block.own_sectors) * 512,
+					       0);
+	ret_layout->slots = be32toh(block.magic) == DRBD_MAGIC_9 ? be32toh(block.max_peers) : 1;
 	return 0;
 }
 
@@ -111,13 +85,13 @@ int replica_read_layout(const char *path, struct replica_layout *ret_layout,
 static int write_size(const char *path, uint64_t bytes)
 {
 	ferry_autoclose int fd = open(path, O_RDWR | O_DIRECT | O_DSYNC | O_CLOEXEC);
-	struct superblock block = { 0 };
-	const off_t offset = read_superblock(fd, &block);
+	struct drbd_superblock block = { 0 };
+	const off_t offset = drbd_superblock_read(fd, &block);
 
 	if (offset < 0)
 		return (int)offset;
 	block.data_sectors = htobe64(bytes / 512);
-	return io_pwrite_all(fd, &block, BLOCK, offset);
+	return io_pwrite_all(fd, &block, DRBD_SUPERBLOCK_BYTES, offset);
 }
 
 int replica_declare_zeroed(const char *path, int minor, uint64_t bytes, const char *generation,

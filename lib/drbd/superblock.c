@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Finds DRBD's internal metadata, and moves it to the end of a device that has grown. */
+#include "lib/drbd/superblock.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <glib.h>
+#include <stdlib.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/util/run.h"
+
+#define BLOCK DRBD_SUPERBLOCK_BYTES
+
+struct bitmap {
+	off_t offset;
+	size_t bytes;
+};
+
+static off_t read_before(int fd, off_t end, struct drbd_superblock *ret_block)
+{
+	const off_t offset = end / BLOCK * BLOCK - BLOCK;
+	const int r = io_pread_all(fd, ret_block, BLOCK, offset);
+	const uint32_t magic = r < 0 ? 0 : be32toh(ret_block->magic);
+
+	if (r < 0)
+		return r;
+	return magic >= DRBD_MAGIC_84 && magic <= DRBD_MAGIC_9 ? offset : -ENODATA;
+}
+
+off_t drbd_superblock_read(int fd, struct drbd_superblock *ret_block)
+{
+	return fd < 0 ? -errno : read_before(fd, lseek(fd, 0, SEEK_END), ret_block);
+}
+
+/* Like drbd_superblock_read(), but only if the metadata is displaced. */
+static off_t read_displaced(int fd, int minor, struct drbd_superblock *ret_block)
+{
+	g_autofree char *note = io_try_read(BLOCK, "/var/lib/drbd/drbd-minor-%d.lkbd", minor);
+
+	if (!note || drbd_superblock_read(fd, ret_block) != -ENODATA)
+		return -ENODATA;
+	return read_before(fd, g_ascii_strtoll(note, NULL, 10), ret_block);
+}
+
+bool drbd_metadata_is_displaced(int minor, const char *path)
+{
+	ferry_autoclose int fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+	struct drbd_superblock block;
+
+	return read_displaced(fd, minor, &block) >= 0;
+}
+
+/* The bitmap that belongs to the superblock BLOCK at OFFSET. Its size is 0 if that is invalid. */
+static struct bitmap find_bitmap(const struct drbd_superblock *block, off_t offset)
+{
+	const off_t begin = offset + (off_t)(int32_t)be32toh(block->bitmap_offset) * 512;
+	const off_t end = offset + (off_t)(int32_t)be32toh(block->log_offset) * 512;
+
+	if (begin < 0 || begin >= end || end >= offset || begin % BLOCK || end % BLOCK)
+		return (struct bitmap){ 0 };
+	return (struct bitmap){ begin, (size_t)(end - begin) };
+}
+
+/* Make the OLD_BYTES of MARKS the beginning of the bitmap at the end of FD, and clear the rest. */
+static int restore_bitmap(int fd, const void *marks, size_t old_bytes)
+{
+	static const char zeros[BLOCK] __attribute__((aligned(BLOCK)));
+	struct drbd_superblock block;
+	const off_t offset = drbd_superblock_read(fd, &block);
+	struct bitmap bitmap;
+	int r;
+
+	if (offset < 0)
+		return (int)offset;
+	bitmap = find_bitmap(&block, offset);
+	if (bitmap.bytes < old_bytes)
+		return -EINVAL;
+	r = io_pwrite_all(fd, marks, old_bytes, bitmap.offset);
+	for (size_t done = old_bytes; r == 0 && done < bitmap.bytes; done += BLOCK)
+		r = io_pwrite_all(fd, zeros, BLOCK, bitmap.offset + (off_t)done);
+	return r == 0 && fsync(fd) < 0 ? -errno : r;
+}
+
+/*
+ * Before drbd-utils 9.35, check-resize shifts the bitmap by as much as that grows. The next resync
+ * would then miss the blocks that were written without the peer. So the bitmap is written again.
+ */
+int drbd_move_metadata(int minor, const char *path, struct ferry_deadline deadline,
+		       struct ferry_error *err)
+{
+	ferry_autoclose int fd = open(path, O_RDWR | O_DIRECT | O_CLOEXEC);
+	g_autofree char *device = g_strdup_printf("%d", minor);
+	ferry_autofree void *marks = NULL;
+	struct drbd_superblock block;
+	const off_t offset = read_displaced(fd, minor, &block);
+	struct bitmap old;
+	int r;
+
+	if (offset < 0)
+		return 0;
+	old = find_bitmap(&block, offset);
+	r = old.bytes == 0 ? -EINVAL : -posix_memalign(&marks, BLOCK, old.bytes);
+	if (r == 0)
+		r = io_pread_all(fd, marks, old.bytes, old.offset);
+	if (r < 0)
+		return error_errno(err, r, "cannot read DRBD's bitmap in %s", path);
+	r = RUN(deadline, NULL, err, "drbdmeta", device,
+		be32toh(block.magic) == DRBD_MAGIC_9 ? "v09" : "v08", path, "internal",
+		"check-resize");
+	if (r < 0)
+		return r;
+	r = restore_bitmap(fd, marks, old.bytes);
+	if (r < 0)
+		return error_errno(err, r, "cannot write DRBD's bitmap in %s", path);
+	return 0;
+}
