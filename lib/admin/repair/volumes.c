@@ -21,6 +21,7 @@
 #include "lib/drbd/files.h"
 #include "lib/drbd/generation.h"
 #include "lib/drbd/sections.h"
+#include "lib/drbd/superblock.h"
 #include "lib/drbd_agent/actions.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
@@ -49,6 +50,7 @@ struct volume {
 	unsigned int block_size;
 	struct device data, meta;
 	char *history; /* NULL unless it is stopped, and has data and metadata to keep */
+	bool is_displaced; /* it has metadata, but no HISTORY until its start has moved that */
 	bool is_new, rebuild;
 };
 
@@ -187,23 +189,6 @@ static char *read_metadata(const struct rebuild *rebuild, const struct volume *v
 	return NULL;
 }
 
-/*
- * If a disk fails just after its volume was extended, internal metadata stays at the old end. Move
- * it, as a start of the replica would. Returns false if drbdmeta finds none there.
- */
-static bool move_metadata(const struct rebuild *rebuild, const struct volume *volume)
-{
-	g_autofree char *minor = g_strdup_printf("%d", volume->minor);
-
-	if (volume->is_new || volume->meta.path[0] || rebuild->for_convert)
-		return false;
-	for (const char *const *format = ARGV("v09", "v08"); *format; format++)
-		if (RUN(rebuild->deadline, NULL, NULL, "drbdmeta", minor, *format,
-			volume->data.path, "internal", "check-resize") == 0)
-			return true;
-	return false;
-}
-
 /* The size that the metadata gives the DRBD device, or UINT64_MAX if that is unknown. */
 static uint64_t read_last_size(const struct rebuild *rebuild, const struct volume *volume)
 {
@@ -213,13 +198,14 @@ static uint64_t read_last_size(const struct rebuild *rebuild, const struct volum
 	return g_strv_length(parts) < 2 ? UINT64_MAX : g_ascii_strtoull(parts[1], NULL, 10) * 512;
 }
 
-/* Whether a volume that is to be attached has data which is not in the good replica's HISTORY. */
+/* Whether a volume that is to be attached may have data which the good replica's HISTORY lacks. */
 static bool has_diverged(const struct rebuild *rebuild, const char *history)
 {
 	for (unsigned int i = 0; i < rebuild->conf.nvolumes; i++) {
 		const struct volume *volume = &rebuild->volumes[i];
 
-		if (volume->history && !drbd_history_supersedes(history, i, volume->history))
+		if (volume->is_displaced ||
+		    (volume->history && !drbd_history_supersedes(history, i, volume->history)))
 			return true;
 	}
 	return false;
@@ -345,7 +331,7 @@ static int examine(const struct rebuild *rebuild, struct volume *volume, struct 
 	if (!data->missing && !data->may_overwrite) {
 		if (volume->is_new)
 			return refuse_device(rebuild, data, "exists already", err);
-		if (!volume->history)
+		if (!volume->history && !volume->is_displaced)
 			return refuse_device(rebuild, data, "has no DRBD metadata that can be read",
 					     err);
 		return meta->path[0] ? check_same_data(rebuild, volume, err) : 0;
@@ -702,8 +688,8 @@ static int read_volume(struct rebuild *rebuild, unsigned int i, struct json_obje
 	    (access(volume->data.path, F_OK) < 0 && !rebuild->for_convert))
 		return 0;
 	volume->history = read_metadata(rebuild, volume, "get-gi");
-	if (!volume->history && move_metadata(rebuild, volume))
-		volume->history = read_metadata(rebuild, volume, "get-gi");
+	volume->is_displaced = !volume->history && !volume->meta.path[0] && !rebuild->for_convert &&
+			       drbd_metadata_is_displaced(volume->minor, volume->data.path);
 	return 0;
 }
 
