@@ -153,6 +153,21 @@ bool disk_can_undo_partly(const struct disk_job *job)
 	return some_have && some_lack;
 }
 
+/* Whether the journal, if it were followed, would delete DISK although that is in use. */
+static bool is_obsolete(const struct disk_job *job, const struct domxml_disk *disk)
+{
+	const struct disk_change *change = &job->change;
+
+	if (change->action != DISK_REMOVE)
+		return change->action == DISK_ADD && !change->committed;
+	/* A later disk can have the same volume and name. A removal begins on all nodes. */
+	array_for_each (node, job->nodes, job->nnodes)
+		if (change->committed && node->facts &&
+		    !json_object_object_get(node->facts, "journal"))
+			return true;
+	return !g_str_equal(disk->target, change->target);
+}
+
 /* A node that was replaced during a change, and has been added again, still has its journal. */
 static int check_journal(const struct disk_job *job, const char *node, struct ferry_error *err)
 {
@@ -160,12 +175,10 @@ static int check_journal(const struct disk_job *job, const char *node, struct fe
 
 	domxml_for_each_disk (disk, job->guest->def)
 		if (domxml_gate_volume(disk, change->resource) == (int)change->volume &&
-		    (!g_str_equal(disk->target, change->target) ||
-		     (change->action == DISK_ADD && !change->committed)))
+		    is_obsolete(job, disk))
 			return error_fail(err, ESTALE,
 					  "%s has an obsolete journal, for volume %u is now the "
-					  "disk "
-					  "%s; delete %s/%s.json there",
+					  "disk %s; delete %s/%s.json there",
 					  node, change->volume, disk->target, vm_disk_journal.dir,
 					  change->domain);
 	return 0;

@@ -94,6 +94,10 @@ succeeds "it is finished" node2 disk add vm1 vdb 8M
 must "a node comes back with that journal" on node2 "cp /root/journal $journal"
 refused 1 "node2 has an obsolete journal.*delete $journal" disk add vm1 vdb 8M --abort
 is "the disk is kept" "$(volume_counts)" "2 2"
+jq -c '.action = 2 | .committed = true' <<END | on -i node2 "cat >$journal"
+$(on node2 "cat $journal")
+END
+refused 1 'node2 has an obsolete journal' disk remove vm1 vdb --yes
 on node2 "rm $journal"
 succeeds "a thin disk grows" node2 disk grow vm1 vdb 1G
 is "without taking space" "$(allocated vm1-drbd1)" "0 0"
