@@ -168,7 +168,7 @@ static int detach(struct step_context *ctx, struct ferry_error *err)
 		return r;
 	/* A lone Primary's volume loses its quorum with its disk, and DRBD never resumes I/O. */
 	if (ctx->minor >= 0 && ctx->state.role == DRBD_PRIMARY &&
-	    drbd_conf_has_quorum(&ctx->conf) && !drbd_all_peers_connected(&ctx->state))
+	    drbd_conf_has_quorum(&ctx->conf) && !drbd_any_peer_connected(&ctx->state))
 		r = drbd_lift_quorum(ctx->change.resource, ctx->deadline, err);
 	if (r == 0 && ctx->minor >= 0)
 		r = delete_minor(ctx, err);
