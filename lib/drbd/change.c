@@ -140,6 +140,30 @@ static int record_fencing(const char *resource, struct ferry_deadline deadline,
 	return code == KERNEL_PAUSE_IS_CLEAR ? error_ignore(err) : r;
 }
 
+static bool is_attached(const struct drbd_state *state, int number)
+{
+	drbd_for_each_volume (volume, state)
+		if (volume->volume == number)
+			return volume->disk != DRBD_DISKLESS;
+	return false;
+}
+
+/* Move internal metadata to the end of devices that have grown, before drbdadm does that wrongly.
+ */
+static int move_metadata(const char *resource, const struct drbd_state *state,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct drbd_conf conf;
+	int r = 0;
+
+	if (drbd_snapshot_read(resource, &conf) < 0 || conf.is_tiebreaker)
+		return 0;
+	for (unsigned int i = 0; r == 0 && i < conf.nvolumes; i++)
+		if (!conf.meta_disks[i][0] && !is_attached(state, conf.volumes[i]))
+			r = drbd_move_metadata(conf.minors[i], conf.disks[i], deadline, err);
+	return r;
+}
+
 static int up_or_adjust(const char *file, const char *resource, struct ferry_deadline deadline,
 			struct ferry_error *err)
 {
@@ -147,6 +171,8 @@ static int up_or_adjust(const char *file, const char *resource, struct ferry_dea
 	bool had_fencing;
 	int r = drbd_get_state(resource, deadline, &state, err);
 
+	if (r == 0)
+		r = move_metadata(resource, &state, deadline, err);
 	if (r < 0)
 		return r;
 	if (!state.exists)
@@ -159,40 +185,15 @@ static int up_or_adjust(const char *file, const char *resource, struct ferry_dea
 	return record_fencing(resource, deadline, err);
 }
 
-/* If a backing device has grown without DRBD, internal metadata is still at its old end. */
-static int find_moved_metadata(const char *resource, struct ferry_deadline deadline,
-			       struct ferry_error *err)
-{
-	struct drbd_state state;
-	struct drbd_conf conf;
-	int r = 0;
-
-	if (drbd_snapshot_read(resource, &conf) < 0 ||
-	    drbd_get_state(resource, deadline, &state, NULL) < 0)
-		return 0;
-	drbd_for_each_volume (volume, &state) {
-		const int i = drbd_conf_find_volume(&conf, volume->volume);
-
-		if (r == 0 && i >= 0 && volume->disk == DRBD_DISKLESS && !volume->client &&
-		    !conf.meta_disks[i][0])
-			r = drbd_move_metadata(volume->minor, conf.disks[i], deadline, err);
-	}
-	return r;
-}
-
 int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	char path[DRBD_SNAPSHOT_PATH_SIZE];
-	int r;
 
 	/* Prefer the full configuration: the snapshot lacks resources named in resync-after. */
 	if (up_or_adjust(NULL, resource, deadline, &cause) == 0)
 		return 0;
 	log_warning("%s; retrying with the configuration snapshot of %s", cause.text, resource);
-	r = find_moved_metadata(resource, deadline, err);
-	if (r < 0)
-		return r;
 	return up_or_adjust(drbd_snapshot_path(resource, path), resource, deadline, err);
 }
 

@@ -7,12 +7,18 @@
 #include <fcntl.h>
 #include <glib.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
+#include "lib/util/log.h"
 #include "lib/util/run.h"
+#include "lib/util/statefile.h"
 
 #define BLOCK DRBD_SUPERBLOCK_BYTES
+
+/* Exists while the bitmap of a minor may be wrong. */
+static const struct statefile moving_file = { STATEFILE_LIB "/drbd", ".moving", name_valid };
 
 struct bitmap {
 	off_t offset;
@@ -64,10 +70,11 @@ static struct bitmap find_bitmap(const struct drbd_superblock *block, off_t offs
 	return (struct bitmap){ begin, (size_t)(end - begin) };
 }
 
-/* Make the OLD_BYTES of MARKS the beginning of the bitmap at the end of FD, and clear the rest. */
-static int restore_bitmap(int fd, const void *marks, size_t old_bytes)
+/* Write the bitmap at the end of PATH: first OLD_BYTES of MARKS, and then the byte FILL. */
+static int write_bitmap(const char *path, const void *marks, size_t old_bytes, int fill)
 {
-	static const char zeros[BLOCK] __attribute__((aligned(BLOCK)));
+	ferry_autoclose int fd = open(path, O_RDWR | O_DIRECT | O_EXCL | O_CLOEXEC);
+	char filling[BLOCK] __attribute__((aligned(BLOCK)));
 	struct drbd_superblock block;
 	const off_t offset = drbd_superblock_read(fd, &block);
 	struct bitmap bitmap;
@@ -76,44 +83,60 @@ static int restore_bitmap(int fd, const void *marks, size_t old_bytes)
 	if (offset < 0)
 		return (int)offset;
 	bitmap = find_bitmap(&block, offset);
-	if (bitmap.bytes < old_bytes)
+	if (bitmap.bytes == 0 || bitmap.bytes < old_bytes)
 		return -EINVAL;
-	r = io_pwrite_all(fd, marks, old_bytes, bitmap.offset);
+	memset(filling, fill, BLOCK);
+	r = old_bytes > 0 ? io_pwrite_all(fd, marks, old_bytes, bitmap.offset) : 0;
 	for (size_t done = old_bytes; r == 0 && done < bitmap.bytes; done += BLOCK)
-		r = io_pwrite_all(fd, zeros, BLOCK, bitmap.offset + (off_t)done);
+		r = io_pwrite_all(fd, filling, BLOCK, bitmap.offset + (off_t)done);
 	return r == 0 && fsync(fd) < 0 ? -errno : r;
 }
 
+/* The caller frees *RET_MARKS, also after an error. */
+static int read_bitmap(int fd, struct bitmap bitmap, void **ret_marks)
+{
+	const int r = bitmap.bytes == 0 ? -EINVAL : -posix_memalign(ret_marks, BLOCK, bitmap.bytes);
+
+	return r < 0 ? r : io_pread_all(fd, *ret_marks, bitmap.bytes, bitmap.offset);
+}
+
 /*
- * Before drbd-utils 9.35, check-resize shifts the bitmap by as much as that grows. The next resync
+ * Before drbd-utils 9.35, drbdmeta shifts the bitmap by as much as that grows. The next resync
  * would then miss the blocks that were written without the peer. So the bitmap is written again.
+ * After an interruption its content is lost, and all blocks are marked instead.
  */
 int drbd_move_metadata(int minor, const char *path, struct ferry_deadline deadline,
 		       struct ferry_error *err)
 {
-	ferry_autoclose int fd = open(path, O_RDWR | O_DIRECT | O_CLOEXEC);
+	ferry_autoclose int fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
 	g_autofree char *device = g_strdup_printf("%d", minor);
+	const bool was_interrupted = statefile_exists(&moving_file, device);
 	ferry_autofree void *marks = NULL;
 	struct drbd_superblock block;
 	const off_t offset = read_displaced(fd, minor, &block);
-	struct bitmap old;
+	struct bitmap old = { 0 };
 	int r;
 
-	if (offset < 0)
+	if (offset < 0 && !was_interrupted)
 		return 0;
-	old = find_bitmap(&block, offset);
-	r = old.bytes == 0 ? -EINVAL : -posix_memalign(&marks, BLOCK, old.bytes);
-	if (r == 0)
-		r = io_pread_all(fd, marks, old.bytes, old.offset);
-	if (r < 0)
-		return error_errno(err, r, "cannot read DRBD's bitmap in %s", path);
-	r = RUN(deadline, NULL, err, "drbdmeta", device,
-		be32toh(block.magic) == DRBD_MAGIC_9 ? "v09" : "v08", path, "internal",
-		"check-resize");
-	if (r < 0)
-		return r;
-	r = restore_bitmap(fd, marks, old.bytes);
+	if (!was_interrupted) {
+		old = find_bitmap(&block, offset);
+		r = read_bitmap(fd, old, &marks);
+		if (r < 0)
+			return error_errno(err, r, "cannot read DRBD's bitmap in %s", path);
+		/* A full file system must not keep the replica from starting. */
+		call_or_warn(statefile_write, &moving_file, device, "");
+	}
+	if (offset >= 0) {
+		r = RUN(deadline, NULL, err, "drbdmeta", device,
+			be32toh(block.magic) == DRBD_MAGIC_9 ? "v09" : "v08", path, "internal",
+			"check-resize");
+		if (r < 0)
+			return r;
+		trace_event("metadata-moved", "%s", path);
+	}
+	r = write_bitmap(path, marks, old.bytes, was_interrupted ? 0xff : 0);
 	if (r < 0)
 		return error_errno(err, r, "cannot write DRBD's bitmap in %s", path);
-	return 0;
+	return statefile_remove(&moving_file, device, err);
 }

@@ -39,8 +39,8 @@ off_t drbd_superblock_read(int fd, struct drbd_superblock *ret_block);
 bool drbd_metadata_is_displaced(int minor, const char *path);
 
 /*
- * Move such metadata to the end. MINOR must not be attached. Returns 0, also if the metadata is not
- * displaced, or -errno.
+ * Move such metadata to the end, or finish a move that was interrupted. MINOR must not be attached.
+ * Returns 0, also if there is nothing to do, or -errno.
  */
 int drbd_move_metadata(int minor, const char *path, struct ferry_deadline deadline,
 		       struct ferry_error *err);
