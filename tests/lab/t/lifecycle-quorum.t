@@ -16,7 +16,8 @@ has_two_replicas() { prints peer-disk:UpToDate on "$(ledger_node vm1)" 'drbdsetu
 survivors_with_volume() {
 	for node in $NODES; do
 		[ "$node" = "$at" ] || on "$node" 'drbdsetup events2 --now vm1' || echo no answer
-	done | awk '/^no answer/ { n = -9 } /^exists device .* volume:1 / { n++ } END { print n + 0 }'
+	done | awk '/^no answer/ { n = -9 }
+		/^exists device .* volume:1 / { n++ } END { print n + 0 }'
 }
 
 # interrupt EVENT ARGUMENT...: run "ferry disk" on the guest's node, which loses power at EVENT
