@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -16,9 +17,15 @@
 #include "lib/util/statefile.h"
 
 #define BLOCK DRBD_SUPERBLOCK_BYTES
+#define NOTE_PATH "/var/lib/drbd/drbd-minor-%d.lkbd"
 
 /* Exists while the bitmap of a minor may be wrong. */
 static const struct statefile moving_file = { STATEFILE_LIB "/drbd", ".moving", name_valid };
+
+struct backing {
+	int minor;
+	const char *path;
+};
 
 struct bitmap {
 	off_t offset;
@@ -44,19 +51,39 @@ off_t drbd_superblock_read(int fd, struct drbd_superblock *ret_block)
 /* Like drbd_superblock_read(), but only if the metadata is displaced. */
 static off_t read_displaced(int fd, int minor, struct drbd_superblock *ret_block)
 {
-	g_autofree char *note = io_try_read(BLOCK, "/var/lib/drbd/drbd-minor-%d.lkbd", minor);
+	g_autofree char *note = io_try_read(BLOCK, NOTE_PATH, minor);
 
 	if (!note || drbd_superblock_read(fd, ret_block) != -ENODATA)
 		return -ENODATA;
 	return read_before(fd, g_ascii_strtoll(note, NULL, 10), ret_block);
 }
 
-bool drbd_metadata_is_displaced(int minor, const char *path)
+/* In a bounded() child, because a failed disk may never answer. */
+static int probe_displaced(void *arg, void *reply, struct ferry_error *err)
 {
-	ferry_autoclose int fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+	const struct backing *backing = arg;
+	ferry_autoclose int fd = open(backing->path, O_RDONLY | O_DIRECT | O_CLOEXEC);
 	struct drbd_superblock block;
 
-	return read_displaced(fd, minor, &block) >= 0;
+	return read_displaced(fd, backing->minor, &block) >= 0;
+}
+
+int drbd_metadata_is_displaced(int minor, const char *path, struct ferry_deadline deadline,
+			       struct ferry_error *err)
+{
+	g_autofree char *what = g_strconcat("reading ", path, NULL);
+
+	return bounded(what, probe_displaced, &(struct backing){ minor, path }, NULL, 0, deadline,
+		       err);
+}
+
+int drbd_forget_metadata(int minor, struct ferry_error *err)
+{
+	g_autofree char *note = g_strdup_printf(NOTE_PATH, minor);
+	g_autofree char *device = g_strdup_printf("%d", minor);
+	const int r = file_error(note, io_remove_file(note), err);
+
+	return r < 0 ? r : statefile_remove(&moving_file, device, err);
 }
 
 /* The bitmap that belongs to the superblock BLOCK at OFFSET. Its size is 0 if that is invalid. */
@@ -105,11 +132,10 @@ static int read_bitmap(int fd, struct bitmap bitmap, void **ret_marks)
  * would then miss the blocks that were written without the peer. So the bitmap is written again.
  * After an interruption its content is lost, and all blocks are marked instead.
  */
-int drbd_move_metadata(int minor, const char *path, struct ferry_deadline deadline,
-		       struct ferry_error *err)
+static int move(int minor, const char *device, const char *path, struct ferry_deadline deadline,
+		struct ferry_error *err)
 {
 	ferry_autoclose int fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
-	g_autofree char *device = g_strdup_printf("%d", minor);
 	const bool was_interrupted = statefile_exists(&moving_file, device);
 	ferry_autofree void *marks = NULL;
 	struct drbd_superblock block;
@@ -117,15 +143,15 @@ int drbd_move_metadata(int minor, const char *path, struct ferry_deadline deadli
 	struct bitmap old = { 0 };
 	int r;
 
-	if (offset < 0 && !was_interrupted)
-		return 0;
 	if (!was_interrupted) {
-		old = find_bitmap(&block, offset);
+		if (offset >= 0)
+			old = find_bitmap(&block, offset);
 		r = read_bitmap(fd, old, &marks);
 		if (r < 0)
 			return error_errno(err, r, "cannot read DRBD's bitmap in %s", path);
-		/* A full file system must not keep the replica from starting. */
-		call_or_warn(statefile_write, &moving_file, device, "");
+		r = statefile_write(&moving_file, device, "", err);
+		if (r < 0)
+			return r;
 	}
 	if (offset >= 0) {
 		r = RUN(deadline, NULL, err, "drbdmeta", device,
@@ -139,4 +165,15 @@ int drbd_move_metadata(int minor, const char *path, struct ferry_deadline deadli
 	if (r < 0)
 		return error_errno(err, r, "cannot write DRBD's bitmap in %s", path);
 	return statefile_remove(&moving_file, device, err);
+}
+
+int drbd_move_metadata(int minor, const char *path, struct ferry_deadline deadline,
+		       struct ferry_error *err)
+{
+	g_autofree char *device = g_strdup_printf("%d", minor);
+	const int r = drbd_metadata_is_displaced(minor, path, deadline, err);
+
+	if (r < 0 || (r == 0 && !statefile_exists(&moving_file, device)))
+		return r;
+	return move(minor, device, path, deadline, err);
 }

@@ -5,7 +5,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -33,10 +32,15 @@ struct drbd_superblock {
 off_t drbd_superblock_read(int fd, struct drbd_superblock *ret_block);
 
 /*
- * Whether the device PATH has grown without DRBD: its metadata is not at its end, but where
- * drbdsetup has noted that the backing device of MINOR ended.
+ * Returns 1 if the device PATH has grown without DRBD: its metadata is not at its end, but where
+ * drbdsetup has noted that the backing device of MINOR ended. Returns -errno if the device does not
+ * answer, and otherwise 0.
  */
-bool drbd_metadata_is_displaced(int minor, const char *path);
+int drbd_metadata_is_displaced(int minor, const char *path, struct ferry_deadline deadline,
+			       struct ferry_error *err);
+
+/* Before MINOR gets new metadata: delete what is noted about the old. Returns 0 or -errno. */
+int drbd_forget_metadata(int minor, struct ferry_error *err);
 
 /*
  * Move such metadata to the end, or finish a move that was interrupted. MINOR must not be attached.

@@ -689,7 +689,8 @@ static int read_volume(struct rebuild *rebuild, unsigned int i, struct json_obje
 		return 0;
 	volume->history = read_metadata(rebuild, volume, "get-gi");
 	volume->is_displaced = !volume->history && !volume->meta.path[0] && !rebuild->for_convert &&
-			       drbd_metadata_is_displaced(volume->minor, volume->data.path);
+			       drbd_metadata_is_displaced(volume->minor, volume->data.path,
+							  rebuild->deadline, NULL) > 0;
 	return 0;
 }
 

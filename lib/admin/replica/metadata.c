@@ -49,11 +49,10 @@ static int wipe_ends(const char *path, struct ferry_error *err)
 int replica_create_metadata(const char *path, bool external, int minor, int slots,
 			    struct ferry_deadline deadline, struct ferry_error *err)
 {
-	g_autofree char *hint = g_strdup_printf("/var/lib/drbd/drbd-minor-%d.lkbd", minor);
 	g_autofree char *device = g_strdup_printf("%d", minor);
 	g_autofree char *peers = g_strdup_printf("%d", slots);
 	const bool drbd9 = drbd_module_major() >= 9;
-	int r = file_error(hint, io_remove_file(hint), err);
+	int r = drbd_forget_metadata(minor, err);
 
 	if (r == 0)
 		r = wipe_ends(path, err);
