@@ -94,9 +94,8 @@ succeeds "it is finished" node2 disk add vm1 vdb 8M
 must "a node comes back with that journal" on node2 "cp /root/journal $journal"
 refused 1 "node2 has an obsolete journal.*delete $journal" disk add vm1 vdb 8M --abort
 is "the disk is kept" "$(volume_counts)" "2 2"
-jq -c '.action = 2 | .committed = true' <<END | on -i node2 "cat >$journal"
-$(on node2 "cat $journal")
-END
+on node2 'cat /root/journal' | jq -c '.action = 2 | .committed = true' |
+	on -i node2 "cat >$journal"
 refused 1 'node2 has an obsolete journal' disk remove vm1 vdb --yes
 on node2 "rm $journal"
 succeeds "a thin disk grows" node2 disk grow vm1 vdb 1G
