@@ -176,20 +176,38 @@ static int check_restart(const struct admin_guest *guest, struct ferry_error *er
 				 guest->deadline, NULL, err);
 }
 
-int edit_restart(struct admin_guest *guest, struct ferry_error *err)
+/* Returns 1 if the guest was saved instead of shut down, and so has not booted; 0 or -errno. */
+static int stop_and_start(struct admin_guest *guest, struct ferry_error *err)
 {
-	const bool is_resumed =
-		g_str_equal(resources_held_by(guest->view.guest->primitive), CIB_HOLDER_RESTART);
-	int r = is_resumed ? 0 : check_restart(guest, err);
+	int r = admin_guest_stop(guest, CIB_HOLDER_RESTART, err);
+	const bool was_saved = guest->state.saved == SAVED_YES;
 
-	if (r == 0)
-		r = admin_guest_stop(guest, CIB_HOLDER_RESTART, err);
 	if (r < 0)
 		return r;
 	trace_event("restart-stopped", "%s", guest->id);
 	r = admin_guest_release(guest, err);
 	if (r == 0 && guest->state.state != STATE_RUNNING)
 		return error_fail(err, EIO, "%s has not started; see ferry status", guest->id);
+	return r < 0 ? r : was_saved;
+}
+
+int edit_restart(struct admin_guest *guest, struct ferry_error *err)
+{
+	const bool is_resumed =
+		g_str_equal(resources_held_by(guest->view.guest->primitive), CIB_HOLDER_RESTART);
+	int r = is_resumed ? 0 : check_restart(guest, err);
+
+	if (r < 0)
+		return r;
+	trace_event("restart-checked", "%s", guest->id);
+	r = stop_and_start(guest, err);
+	/* A guest that the stop meets in a migration cannot be shut down, and is saved instead. */
+	if (r > 0)
+		r = stop_and_start(guest, err);
+	if (r > 0)
+		return error_fail(err, EAGAIN,
+				  "%s has been saved and restored, not booted; run this again",
+				  guest->id);
 	return r;
 }
 
