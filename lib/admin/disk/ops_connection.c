@@ -107,10 +107,25 @@ int step_resume_gates(const struct step_context *ctx, struct ferry_error *err)
 	return change_gates(ctx, GATE_OPEN_SUSPENDED, devmapper_swap, err);
 }
 
+static int drop_peers(const struct step_context *ctx, struct ferry_error *err)
+{
+	int r = 0;
+
+	if (drbd_module_major() < 9)
+		return drbd_standalone(&ctx->state)
+			       ? 0
+			       : drbd_drop_connection(ctx->change.resource, ctx->deadline, err);
+	drbd_for_each_peer (peer, &ctx->state)
+		if (r == 0)
+			r = drop_peer(ctx, peer, err);
+	return r;
+}
+
 /*
  * An orderly disconnection would outdate the Secondaries, and leave the Primary with the only copy.
  * After a forced one, DRBD suspends I/O, and the fence-peer handler waits for their return. No
- * write may be in flight then: if the disk failed, DRBD would report it as done.
+ * write may be in flight then: if the disk failed, DRBD would report it as done. Nor may a flush,
+ * which DRBD 8.4 would never complete.
  */
 static int isolate_primary(struct step_context *ctx, struct ferry_error *err)
 {
@@ -125,9 +140,8 @@ static int isolate_primary(struct step_context *ctx, struct ferry_error *err)
 		r = require_local_data(ctx, err);
 	if (r == 0)
 		trace_event("gates-suspended", "%s", ctx->change.resource);
-	drbd_for_each_peer (peer, &ctx->state)
-		if (r == 0)
-			r = drop_peer(ctx, peer, err);
+	if (r == 0)
+		r = drop_peers(ctx, err);
 	resumed = step_resume_gates(ctx, r < 0 ? NULL : err);
 	return r < 0 ? r : resumed;
 }
@@ -143,9 +157,7 @@ static int end_handshakes(struct step_context *ctx, struct ferry_error *err)
 	if (ctx->state.role == DRBD_PRIMARY || !ctx->state.exists)
 		return 0;
 	if (drbd_module_major() < 9)
-		return drbd_standalone(&ctx->state)
-			       ? 0
-			       : drbd_drop_connection(ctx->change.resource, ctx->deadline, err);
+		return drop_peers(ctx, err);
 	drbd_for_each_peer (peer, &ctx->state)
 		if (r == 0 && !peer->connected)
 			r = drop_peer(ctx, peer, err);

@@ -77,9 +77,14 @@ static bool has_drbd9(const struct disk_job *job)
 static int drop_uneven_connection(struct disk_job *job, const struct disk_node *primary,
 				  struct ferry_error *err)
 {
+	int r;
+
 	if (has_drbd9(job) || job->change.action == DISK_GROW ||
 	    disk_call(job, primary, "check-data", NULL, NULL) < 0)
 		return 0;
+	r = disk_call(job, primary, "isolate", NULL, err);
+	if (r < 0)
+		return r;
 	return disk_call_all(job, "end-handshakes", false, NULL, err);
 }
 

@@ -1,0 +1,26 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: two-node
+# wants: faults
+# After an interruption, ferry disk disconnects the replicas by force. DRBD 8.4 never completes a
+# flush that is in flight then. The disk is made slow, so that the guest nearly always has one.
+
+. "${FERRY_LAB:?}/lib.sh"
+test_lab lifecycle-flush
+{ ssh_up && vg_up && plain_witness node1 vm1 && convert_guest node1 vm1 >/dev/null; } ||
+	bail_out "the guest does not start"
+vg_watch
+
+# shellcheck disable=SC2016 # expanded on the node
+must "a flush takes a second" on node1 'modprobe dm-delay && dmsetup table vg0-vm1--drbd0 |
+	awk "{ print \$1, \$2, \"delay\", \$4, \$5, 0, \$4, \$5, 0, \$4, \$5, 1000 }" |
+	dmsetup load vg0-vm1--drbd0 && dmsetup resume vg0-vm1--drbd0'
+
+for round in 1 2 3; do
+	ferry_killed disk-attach node2 disk add vm1 vdb 4M
+	on -t 150 node1 'ferry disk add vm1 vdb 4M --abort' >/dev/null 2>&1
+	is "$round: it is undone" $? 0
+	must "$round: the guest writes" witness_ticks vg0 3 15
+	must "$round: it is protected again" wait_until "that" 120 is_protected vm1 node1
+done
+ok "the replicas are identical" vg_replicas_identical
+test_end
