@@ -133,6 +133,9 @@ static int isolate_primary(struct step_context *ctx, struct ferry_error *err)
 
 	if (ctx->state.role != DRBD_PRIMARY)
 		return 0;
+	/* A stuck handshake of 8.4 can keep I/O suspended, so that the gates would never drain. */
+	if (drbd_module_major() < 9 && ctx->state.suspended)
+		return drop_peers(ctx, err);
 	r = change_gates(ctx, GATE_OPEN, devmapper_suspend, err);
 	if (r == 0)
 		r = step_refresh(ctx, err);
