@@ -179,8 +179,11 @@ static int check_restart(const struct admin_guest *guest, struct ferry_error *er
 /* Returns 1 if the guest was saved instead of shut down, and so has not booted; 0 or -errno. */
 static int stop_and_start(struct admin_guest *guest, struct ferry_error *err)
 {
+	/* An older checkpoint may be anything, unless an interrupted run has made the stop. */
+	const int64_t before = guest->state.state == STATE_STOPPED ? 0 : guest->state.checkpoint_ms;
 	int r = admin_guest_stop(guest, CIB_HOLDER_RESTART, err);
-	const bool was_saved = guest->state.saved == SAVED_YES;
+	const bool was_saved =
+		guest->state.saved == SAVED_YES && guest->state.checkpoint_ms > before;
 
 	if (r < 0)
 		return r;
