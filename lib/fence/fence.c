@@ -25,6 +25,7 @@
 /* A round that takes longer is killed and repeated. */
 #define ROUND_TIMEOUT_MS 90000
 #define RESYNC_END_MS 2000
+#define OWN_RESUME_MS 10000
 #define ROUND_INTERVAL_MS 1000
 /*
  * The time limit of before-resync-source, for which the guest's writes may have to wait. After a
@@ -825,6 +826,24 @@ static int resume_io(void *arg, void *reply, struct ferry_error *err)
 	return drbd_resume_io(&view.drbd, deadline_never(), err);
 }
 
+static bool is_resumed(const struct drbd_state *state, void *arg)
+{
+	return !fence_is_suspended(state);
+}
+
+/*
+ * After a handler's answer, DRBD 8.4 writes a new generation, and only then resumes. A resume-io in
+ * between begins a second one, and the peer takes that for a split brain. The state does not show
+ * that DRBD is at work. Source: w_after_conn_state_ch() and drbd_adm_resume_io().
+ */
+static void await_own_resume(const char *resource)
+{
+	struct drbd_state state;
+
+	if (drbd_module_major() == 8)
+		drbd_wait(resource, is_resumed, NULL, deadline_in(OWN_RESUME_MS), &state, NULL);
+}
+
 int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err)
 {
 	struct drbd_state state;
@@ -837,6 +856,7 @@ int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err)
 	r = for_each_lost_peer(opts, &state, exclude_peer, err);
 	if (r < 0)
 		return r;
+	await_own_resume(opts->resource);
 	return bounded("resuming I/O", resume_io, &state, NULL, 0, deadline_in(ROUND_TIMEOUT_MS),
 		       err);
 }

@@ -15,12 +15,18 @@ must "a flush takes a second" on node1 'modprobe dm-delay && dmsetup table vg0-v
 	awk "{ print \$1, \$2, \"delay\", \$4, \$5, 0, \$4, \$5, 0, \$4, \$5, 1000 }" |
 	dmsetup load vg0-vm1--drbd0 && dmsetup resume vg0-vm1--drbd0'
 
+# The slow disk also delays DRBD's own resumption. A monitor may start this at any time in between.
+on node1 'setsid -f sh -c "until [ -e /run/enough ]; do
+	ferry-fence reconcile --drbd-resource vm1; sleep 0.3; done" >/dev/null 2>&1 </dev/null'
+
 for round in 1 2 3; do
 	ferry_killed disk-attach node2 disk add vm1 vdb 4M
 	on -t 150 node1 'ferry disk add vm1 vdb 4M --abort' >/dev/null 2>&1
 	is "$round: it is undone" $? 0
 	must "$round: the guest writes" witness_ticks vg0 3 15
-	must "$round: it is protected again" wait_until "that" 120 is_protected vm1 node1
+	must "$round: DRBD has seen no split brain" no_split_brain
+	must "$round: it is protected again" wait_until "that" 60 is_protected vm1 node1
 done
+on node1 'touch /run/enough'
 ok "the replicas are identical" vg_replicas_identical
 test_end
