@@ -15,9 +15,14 @@ must "a flush takes a second" on node1 'modprobe dm-delay && dmsetup table vg0-v
 	awk "{ print \$1, \$2, \"delay\", \$4, \$5, 0, \$4, \$5, 0, \$4, \$5, 1000 }" |
 	dmsetup load vg0-vm1--drbd0 && dmsetup resume vg0-vm1--drbd0'
 
-# The slow disk also delays DRBD's own resumption. A monitor may start this at any time in between.
-on node1 'setsid -f sh -c "until [ -e /run/enough ]; do
-	ferry-fence reconcile --drbd-resource vm1; sleep 0.3; done" >/dev/null 2>&1 </dev/null'
+# The slow disk also delays DRBD's resumption after its handler, and a monitor may come just then.
+on -i node1 'cat >/root/interfere && setsid -f sh /root/interfere >/dev/null 2>&1' <<'END'
+dmesg --follow-new | while read -r line; do
+	case $line in
+	*'fence-peer helper returned'*) ferry-fence reconcile --drbd-resource vm1 ;;
+	esac
+done
+END
 
 for round in 1 2 3; do
 	ferry_killed disk-attach node2 disk add vm1 vdb 4M
@@ -27,6 +32,5 @@ for round in 1 2 3; do
 	must "$round: DRBD has seen no split brain" no_split_brain
 	must "$round: it is protected again" wait_until "that" 60 is_protected vm1 node1
 done
-on node1 'touch /run/enough'
 ok "the replicas are identical" vg_replicas_identical
 test_end
