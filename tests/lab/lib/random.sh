@@ -377,7 +377,7 @@ guests_up() {
 		bail_out "cannot prepare the nodes"
 	for guest in $GUESTS; do
 		draw_node=node$((${guest#vm} % 2 + 1))
-		{ ledger_start $draw_node $guest && convert $draw_node $guest >/dev/null; } ||
+		{ ledger_start $draw_node "$guest" && convert $draw_node "$guest" >/dev/null; } ||
 			bail_out "$guest does not run"
 	done
 	on_each "$NODES" sync
@@ -394,10 +394,10 @@ assert_step() {
 
 assert_replicas() {
 	for guest in $GUESTS; do
-		ok "$guest reads all of its sectors" ledger_writes $guest
-		ok "$guest has lost no write" ledger_is_sound $guest
-		ok "$guest has equal replicas" has_equal_replicas $guest
-		ok "$guest never had two Primaries" never_two_primaries "$(drbd_of $guest)"
+		ok "$guest reads all of its sectors" ledger_writes "$guest"
+		ok "$guest has lost no write" ledger_is_sound "$guest"
+		ok "$guest has equal replicas" has_equal_replicas "$guest"
+		ok "$guest never had two Primaries" never_two_primaries "$(drbd_of "$guest")"
 	done
 	ok "DRBD has seen no split brain" no_split_brain
 }
