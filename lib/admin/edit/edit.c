@@ -181,9 +181,10 @@ static int stop_and_start(struct admin_guest *guest, struct ferry_error *err)
 {
 	/* An older checkpoint may be anything, unless an interrupted run has made the stop. */
 	const int64_t before = guest->state.state == STATE_STOPPED ? 0 : guest->state.checkpoint_ms;
+	const int64_t last_boot = guest->state.history.booted;
 	int r = admin_guest_stop(guest, CIB_HOLDER_RESTART, err);
-	const bool was_saved =
-		guest->state.saved == SAVED_YES && guest->state.checkpoint_ms > before;
+	const enum saved saved = guest->state.saved;
+	const bool was_saved = saved == SAVED_YES && guest->state.checkpoint_ms > before;
 
 	if (r < 0)
 		return r;
@@ -191,6 +192,11 @@ static int stop_and_start(struct admin_guest *guest, struct ferry_error *err)
 	r = admin_guest_release(guest, err);
 	if (r == 0 && guest->state.state != STATE_RUNNING)
 		return error_fail(err, EIO, "%s has not started; see ferry status", guest->id);
+	if (r == 0 && saved == SAVED_UNKNOWN && guest->state.history.booted <= last_boot)
+		return error_fail(err, EAGAIN,
+				  "%s is running, but may have been restored instead of booted; "
+				  "see ferry status",
+				  guest->id);
 	return r < 0 ? r : was_saved;
 }
 

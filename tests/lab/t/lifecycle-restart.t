@@ -32,5 +32,26 @@ is "it has booted once" "$(boots)" 2
 succeeds "an undisturbed restart" node1 restart vm1
 ok "the guest writes" ledger_writes vm1
 is "it has booted once more" "$(boots)" 3
+
+# restart_unheard NODE SILENT: restart on NODE, while SILENT stops answering after the check
+restart_unheard() {
+	inject "$1" ferry restart-checked stop
+	on -t 400 "$1" 'ferry restart vm1' >"$FERRY_LAB_DIR/restart.out" 2>&1 &
+	restarting=$!
+	must "the command has checked the guest" \
+		wait_until "that" 60 injected "$1" ferry restart-checked
+	on "$2" 'pkill -x sshd'
+	continue_helper "$1" ferry
+	wait $restarting
+	rc=$? output=$(cat "$FERRY_LAB_DIR/restart.out")
+	must "$2 answers again" ssh_up
+}
+
+restart_unheard node2 node1
+is "a boot is reported although another node is silent" "$rc" 0
+restart_unheard node1 node2
+is "but not if the guest's node is, which may have saved it" "$rc" 1
+ok "the command says so" prints "may have been restored" echo "$output"
+ok "the guest writes" ledger_writes vm1
 ok "no acknowledged write is lost" ledger_is_sound vm1
 test_end
