@@ -179,25 +179,27 @@ static int check_restart(const struct admin_guest *guest, struct ferry_error *er
 /* Returns 1 if the guest was saved instead of shut down, and so has not booted; 0 or -errno. */
 static int stop_and_start(struct admin_guest *guest, struct ferry_error *err)
 {
-	/* An older checkpoint may be anything, unless an interrupted run has made the stop. */
-	const int64_t before = guest->state.state == STATE_STOPPED ? 0 : guest->state.checkpoint_ms;
 	const int64_t last_boot = guest->state.history.booted;
 	int r = admin_guest_stop(guest, CIB_HOLDER_RESTART, err);
 	const enum saved saved = guest->state.saved;
-	const bool was_saved = saved == SAVED_YES && guest->state.checkpoint_ms > before;
 
 	if (r < 0)
 		return r;
 	trace_event("restart-stopped", "%s", guest->id);
 	r = admin_guest_release(guest, err);
-	if (r == 0 && guest->state.state != STATE_RUNNING)
+	if (r < 0)
+		return r;
+	if (guest->state.state != STATE_RUNNING)
 		return error_fail(err, EIO, "%s has not started; see ferry status", guest->id);
-	if (r == 0 && saved == SAVED_UNKNOWN && guest->state.history.booted <= last_boot)
-		return error_fail(err, EAGAIN,
-				  "%s is running, but may have been restored instead of booted; "
-				  "see ferry status",
-				  guest->id);
-	return r < 0 ? r : was_saved;
+	/* A checkpoint does not prove a restore, because the start may have found it stale. */
+	if (saved == SAVED_NO || guest->state.history.booted > last_boot)
+		return 0;
+	if (saved == SAVED_YES)
+		return 1;
+	return error_fail(err, EAGAIN,
+			  "%s is running, but may have been restored instead of booted; see ferry "
+			  "status",
+			  guest->id);
 }
 
 int edit_restart(struct admin_guest *guest, struct ferry_error *err)
