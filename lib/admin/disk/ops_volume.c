@@ -160,15 +160,27 @@ static int delete_minor(const struct step_context *ctx, struct ferry_error *err)
 	return r;
 }
 
+static bool peer_has_data(const struct step_context *ctx)
+{
+	drbd_for_each_peer (peer, &ctx->state) {
+		const struct drbd_peer_volume *volume =
+			drbd_peer_find_volume(peer, (int)ctx->change.volume);
+
+		if (peer->connected && volume && volume->disk == DRBD_UPTODATE)
+			return true;
+	}
+	return false;
+}
+
 static int detach(struct step_context *ctx, struct ferry_error *err)
 {
 	int r = ctx->conf.is_tiebreaker ? 0 : remove_gate(ctx, err);
 
 	if (r < 0)
 		return r;
-	/* A lone Primary's volume loses its quorum with its disk, and DRBD never resumes I/O. */
+	/* The volume's last copy takes its quorum with it, and DRBD would never resume I/O. */
 	if (ctx->minor >= 0 && ctx->state.role == DRBD_PRIMARY &&
-	    drbd_conf_has_quorum(&ctx->conf) && !drbd_any_peer_connected(&ctx->state))
+	    drbd_conf_has_quorum(&ctx->conf) && !peer_has_data(ctx))
 		r = drbd_lift_quorum(ctx->change.resource, ctx->deadline, err);
 	if (r == 0 && ctx->minor >= 0)
 		r = delete_minor(ctx, err);

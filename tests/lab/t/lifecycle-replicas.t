@@ -60,7 +60,24 @@ heal_between node1 node3
 wait $growing
 is "the command connects them all" $? 0
 diag "$(cat "$FERRY_LAB_DIR/grow")"
-succeeds "that disk is removed" node3 disk remove vm1 sda --yes
+
+# The Primary loses the other replica during a removal, and keeps only the tiebreaker.
+inject node3 ferry disk-tag stop
+on -t 300 node3 'ferry disk remove vm1 sda --yes' >"$FERRY_LAB_DIR/remove" 2>&1 &
+removing=$!
+must "that disk is being removed" wait_until "that" 60 injected node3 ferry disk-tag
+cut_between node1 node2
+must "the Primary goes on without its peer" wait_until "the ban" 120 ban_exempts node1 vm1 node1
+must "... and writes" witness_ticks vg0 5
+continue_helper node3 ferry
+wait $removing
+is "the removal succeeds" $? 0
+diag "$(cat "$FERRY_LAB_DIR/remove")"
+must "the guest still writes" witness_ticks vg0 5
+heal_between node1 node2
+must "the replicas are in order" replicas_whole
+ok "the quorum is on again" wait_until "that" 60 prints 'quorum\s+majority' \
+	on node1 'drbdsetup show vm1'
 ok "it runs on" witness_ticks vg0 5
 ok "it has kept its memory: $(witness_since vg0 "$since")" witness_since vg0 "$since"
 succeeds "it is backed up" node1 backup vm1 /srv
