@@ -11,6 +11,7 @@
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/metadata.h"
+#include "lib/fence/file.h"
 #include "lib/gate/gate.h"
 #include "lib/util/log.h"
 #include "lib/util/run.h"
@@ -143,6 +144,24 @@ static int remove_gate(const struct step_context *ctx, struct ferry_error *err)
 	return gate_set_state(&gate, GATE_WANT_ABSENT, ctx->deadline, err);
 }
 
+/*
+ * DRBD refuses to detach the last copy that a Primary can reach. The volume's quorum goes with that
+ * copy, which would suspend the I/O of all volumes, even after this one is deleted.
+ */
+static int detach_by_force(const struct step_context *ctx, struct ferry_error *err)
+{
+	if (ctx->state.role == DRBD_PRIMARY && drbd_conf_has_quorum(&ctx->conf)) {
+		const int r = drbd_lift_quorum(ctx->change.resource, ctx->deadline, err);
+
+		if (r < 0)
+			return r;
+		/* The first monitor that finds the resource redundant turns it on again. */
+		fence_file_expire(ctx->change.resource, FENCE_FILE_CLEAR);
+	}
+	step_drbdsetup(ctx, "detach", "--force", NULL, NULL);
+	return 0;
+}
+
 static int delete_minor(const struct step_context *ctx, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = deadline_in(HANDSHAKE_MS);
@@ -153,23 +172,11 @@ static int delete_minor(const struct step_context *ctx, struct ferry_error *err)
 		error_clear(err);
 		r = drbd_module_major() < 9 ? step_drbdsetup(ctx, "secondary", NULL, NULL, err) : 0;
 		if (r == 0 && step_drbdsetup(ctx, "detach", NULL, NULL, NULL) < 0)
-			step_drbdsetup(ctx, "detach", "--force", NULL, NULL);
+			r = detach_by_force(ctx, err);
 		if (r == 0)
 			r = step_drbdsetup(ctx, "del-minor", NULL, NULL, err);
 	} while (r < 0 && deadline_retry(deadline, STEP_POLL_MS));
 	return r;
-}
-
-static bool peer_has_data(const struct step_context *ctx)
-{
-	drbd_for_each_peer (peer, &ctx->state) {
-		const struct drbd_peer_volume *volume =
-			drbd_peer_find_volume(peer, (int)ctx->change.volume);
-
-		if (peer->connected && volume && volume->disk == DRBD_UPTODATE)
-			return true;
-	}
-	return false;
 }
 
 static int detach(struct step_context *ctx, struct ferry_error *err)
@@ -178,11 +185,7 @@ static int detach(struct step_context *ctx, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	/* The volume's last copy takes its quorum with it, and DRBD would never resume I/O. */
-	if (ctx->minor >= 0 && ctx->state.role == DRBD_PRIMARY &&
-	    drbd_conf_has_quorum(&ctx->conf) && !peer_has_data(ctx))
-		r = drbd_lift_quorum(ctx->change.resource, ctx->deadline, err);
-	if (r == 0 && ctx->minor >= 0)
+	if (ctx->minor >= 0)
 		r = delete_minor(ctx, err);
 	if (r == 0)
 		return step_edit_file(ctx, 0, err);
