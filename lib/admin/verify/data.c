@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Has the Primary of each guest verify one slice after the other. */
+/* Has one replica of each guest verify one slice after the other. */
 #include "lib/admin/verify/data.h"
 
 #include <errno.h>
@@ -53,7 +53,7 @@ static int await_idle(struct comparison *comparison, struct ferry_error *err)
 	return 0;
 }
 
-/* Choose the Primary or, if there is none, any node with a replica. */
+/* Choose the node that slice.h asks for or, if there is none, any node with a replica. */
 static int choose_node(struct comparison *comparison, struct ferry_error *err)
 {
 	view_auto struct view view = { 0 };
@@ -64,9 +64,10 @@ static int choose_node(struct comparison *comparison, struct ferry_error *err)
 		return r;
 	view_for_each_node (node, &view) {
 		struct json_object *drbd = state_replica(node, view.guest);
+		const bool needs_primary = json_get_number(drbd, "peers") > 1;
 
 		if (drbd && !json_get_bool(drbd, "tiebreaker") &&
-		    (!chosen || json_get_bool(drbd, "primary")))
+		    (!chosen || json_get_bool(drbd, "primary") == needs_primary))
 			chosen = node->name;
 	}
 	if (!chosen)
@@ -75,8 +76,8 @@ static int choose_node(struct comparison *comparison, struct ferry_error *err)
 	return 0;
 }
 
-/* Call OP where the Primary is, once the cluster is idle. The caller releases *RET_REPLY. */
-static int call_primary(struct comparison *comparison, const struct node_op *op,
+/* Call OP on that node, once the cluster is idle. The caller releases *RET_REPLY. */
+static int call_replica(struct comparison *comparison, const struct node_op *op,
 			struct json_object *args, struct json_object **ret_reply,
 			struct ferry_error *err)
 {
@@ -125,7 +126,7 @@ static int compare_volume(struct comparison *comparison, int64_t number, uint64_
 		json_add_int(args, "volume", number);
 		json_add_u64(args, "offset", offset);
 		json_add_u64(args, "bytes", bytes);
-		r = call_primary(comparison, &slice_op_verify, args, &reply, err);
+		r = call_replica(comparison, &slice_op_verify, args, &reply, err);
 		if (r < 0)
 			return r;
 		note_slice(comparison, bytes, reply);
@@ -146,7 +147,7 @@ static uint64_t get_slice_max(int64_t min_rate)
 static int compare_resource(struct comparison *comparison, struct ferry_error *err)
 {
 	json_auto struct json_object *args = json_object_new_object(), *reply = NULL;
-	int r = call_primary(comparison, &slice_op_list, args, &reply, err);
+	int r = call_replica(comparison, &slice_op_list, args, &reply, err);
 
 	if (r < 0)
 		return r;

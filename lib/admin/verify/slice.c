@@ -49,6 +49,13 @@ static int require_redundancy(const struct drbd_state *state, struct ferry_error
 	return error_fail(err, ENOTCONN, "DRBD resource %s: %s", state->resource, reason);
 }
 
+static bool is_right_node(const struct drbd_state *state)
+{
+	const bool is_primary = state->role == DRBD_PRIMARY;
+
+	return is_primary == drbd_any_peer_primary(state) || is_primary == (state->npeers > 1);
+}
+
 static int await_state(struct slice *slice, bool (*done)(const struct drbd_state *state, void *arg),
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -56,10 +63,12 @@ static int await_state(struct slice *slice, bool (*done)(const struct drbd_state
 
 	if (r < 0)
 		return r;
-	if (slice->state.role != DRBD_PRIMARY && drbd_any_peer_primary(&slice->state))
-		return error_fail(err, EREMOTE, "the Primary of %s has moved",
+	r = require_redundancy(&slice->state, err);
+	if (r == 0 && !is_right_node(&slice->state))
+		return error_fail(err, EREMOTE,
+				  "the Primary of %s has moved, or a node does not answer",
 				  slice->state.resource);
-	return require_redundancy(&slice->state, err);
+	return r;
 }
 
 static int open_resource(struct slice *slice, struct json_object *args, struct ferry_error *err)

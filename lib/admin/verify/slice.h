@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The node operations of data.h. Both take a DRBD "resource". They fail with -EREMOTE if only a
- * peer is Primary, because two Secondaries differ while a write is under way; with -ENOTCONN unless
- * all replicas are connected and UpToDate; and with -EBUSY during another verification.
+ * The node operations of data.h. Both take a DRBD "resource". They fail with -ENOTCONN unless all
+ * replicas are connected and UpToDate; with -EBUSY during another verification; and with -EREMOTE
+ * if another node must do it.
+ *
+ * Of more than two nodes, that is the Primary, because two Secondaries differ while a write is
+ * under way. Of two, it is the Secondary. A Primary of DRBD 8.4 waits for its writes first, and
+ * deadlocks with its fence-peer handler if the link has just failed.
  */
 #pragma once
 

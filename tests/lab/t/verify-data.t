@@ -42,11 +42,14 @@ ok "... and DRBD is idle meanwhile" no is_verifying
 admin 'crm_resource -r busy --meta -p target-role -v Stopped' >/dev/null
 on_each "$DATA_NODES" "pkill -fx '$BUSY_SLEEP' || true"
 ok "it goes on" wait_until "a slice" 60 is_verifying
+# A Primary of DRBD 8.4 would deadlock if it began a slice just after the loss of its peer.
+ok "the Secondary leads it" \
+	wait_until "that" 10 prints replication:VerifyS on "$peer" 'drbdsetup events2 --now r0'
 ferry node1 migrate vm1 "$peer"
 expect_result "the guest migrates" 0 "^vm1 is running on $peer; downtime"
 set_rate 200M
 finish
-expect_result "the comparison is completed on the new Primary" 0 'compared 100%'
+expect_result "the comparison is completed with the roles reversed" 0 'compared 100%'
 
 # --- a standby
 must "another one begins" begin_slowly
