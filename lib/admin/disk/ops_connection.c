@@ -107,6 +107,22 @@ int step_resume_gates(const struct step_context *ctx, struct ferry_error *err)
 	return change_gates(ctx, GATE_OPEN_SUSPENDED, devmapper_swap, err);
 }
 
+int step_run_drained(struct step_context *ctx,
+		     int (*change)(struct step_context *ctx, struct ferry_error *err),
+		     struct ferry_error *err)
+{
+	int resumed, r = change_gates(ctx, GATE_OPEN, devmapper_suspend, err);
+
+	if (r == 0) {
+		trace_event("gates-drained", "%s", ctx->change.resource);
+		r = step_refresh(ctx, err);
+	}
+	if (r == 0)
+		r = change(ctx, err);
+	resumed = step_resume_gates(ctx, r < 0 ? NULL : err);
+	return r < 0 ? r : resumed;
+}
+
 static int drop_peers(const struct step_context *ctx, struct ferry_error *err)
 {
 	int r = 0;
@@ -121,6 +137,16 @@ static int drop_peers(const struct step_context *ctx, struct ferry_error *err)
 	return r;
 }
 
+static int check_and_drop_peers(struct step_context *ctx, struct ferry_error *err)
+{
+	const int r = require_local_data(ctx, err);
+
+	if (r < 0)
+		return r;
+	trace_event("gates-suspended", "%s", ctx->change.resource);
+	return drop_peers(ctx, err);
+}
+
 /*
  * An orderly disconnection would outdate the Secondaries, and leave the Primary with the only copy.
  * After a forced one, DRBD suspends I/O, and the fence-peer handler waits for their return. No
@@ -129,24 +155,12 @@ static int drop_peers(const struct step_context *ctx, struct ferry_error *err)
  */
 static int isolate_primary(struct step_context *ctx, struct ferry_error *err)
 {
-	int r, resumed;
-
 	if (ctx->state.role != DRBD_PRIMARY)
 		return 0;
 	/* A stuck handshake of 8.4 can keep I/O suspended, so that the gates would never drain. */
 	if (drbd_module_major() < 9 && ctx->state.suspended)
 		return drop_peers(ctx, err);
-	r = change_gates(ctx, GATE_OPEN, devmapper_suspend, err);
-	if (r == 0)
-		r = step_refresh(ctx, err);
-	if (r == 0)
-		r = require_local_data(ctx, err);
-	if (r == 0)
-		trace_event("gates-suspended", "%s", ctx->change.resource);
-	if (r == 0)
-		r = drop_peers(ctx, err);
-	resumed = step_resume_gates(ctx, r < 0 ? NULL : err);
-	return r < 0 ? r : resumed;
+	return step_run_drained(ctx, check_and_drop_peers, err);
 }
 
 /*

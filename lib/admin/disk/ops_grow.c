@@ -10,6 +10,7 @@
 #include "lib/admin/replica/metadata.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/metadata.h"
+#include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
@@ -82,10 +83,57 @@ static int resize_to(const struct step_context *ctx, uint64_t bytes, struct ferr
 	return step_drbdsetup(ctx, "resize", size, "--assume-clean", err);
 }
 
+static int resize_to_present(struct step_context *ctx, struct ferry_error *err)
+{
+	return resize_to(ctx, ctx->present, err);
+}
+
+static int resize_to_wanted(struct step_context *ctx, struct ferry_error *err)
+{
+	return resize_to(ctx, ctx->wanted, err);
+}
+
+static int start_replicator(const struct step_context *ctx, struct ferry_error *err)
+{
+	if (ctx->state.role != DRBD_PRIMARY ||
+	    gate_resource_state(ctx->change.resource) != GATE_OPEN)
+		return 0;
+	return firmware_start_replicator(ctx->change.resource, ctx->change.domain, ctx->deadline,
+					 err);
+}
+
+/*
+ * A resize of DRBD 8.4 waits for the writes in flight, and blocks every other drbdsetup meanwhile.
+ * If the link has just failed, those writes wait for the fence-peer handler, which needs drbdsetup.
+ */
+static int run_resize(struct step_context *ctx,
+		      int (*change)(struct step_context *ctx, struct ferry_error *err),
+		      struct ferry_error *err)
+{
+	int r;
+
+	if (drbd_module_major() >= 9 || ctx->state.role != DRBD_PRIMARY)
+		return change(ctx, err);
+	/* The replicator does not write through the gate. */
+	if (ctx->change.volume == 0)
+		gate_replicator_stop(ctx->change.resource, ctx->deadline);
+	r = step_run_drained(ctx, change, err);
+	call_or_warn(start_replicator, ctx);
+	return r;
+}
+
 /* Keep DRBD from growing by itself, into space that has not been zeroed. */
 static int pin(struct step_context *ctx, struct ferry_error *err)
 {
 	return ctx->present > 0 ? step_edit_file(ctx, ctx->present, err) : 0;
+}
+
+/* Likewise in the kernel. A run that has left DRBD disconnected has done this. */
+static int pin_kernel(struct step_context *ctx, struct ferry_error *err)
+{
+	if (ctx->conf.is_tiebreaker || ctx->change.uneven)
+		return 0;
+	return run_resize(ctx, resize_to_present, err);
 }
 
 /* Until DRBD has moved internal metadata, only this note can find it after a power loss. */
@@ -101,14 +149,12 @@ static int note_backing_size(const struct step_context *ctx, struct ferry_error 
 static int extend(struct step_context *ctx, struct ferry_error *err)
 {
 	struct replica_layout layout;
-	int r;
+	int r = 0;
 
 	if (ctx->conf.is_tiebreaker)
 		return 0;
-	/* An interrupted run may have left DRBD disconnected, but has then done this. */
-	r = ctx->change.uneven ? 0 : resize_to(ctx, ctx->present, err);
 	/* After an interruption, the note that is there must stay. */
-	if (r == 0 && replica_read_layout(ctx->conf.disks[ctx->index], &layout, NULL) == 0)
+	if (replica_read_layout(ctx->conf.disks[ctx->index], &layout, NULL) == 0)
 		r = note_backing_size(ctx, err);
 	if (r == 0)
 		r = step_extend_devices(ctx, true, err);
@@ -126,7 +172,7 @@ static int move_metadata(struct step_context *ctx, struct ferry_error *err)
 	int r;
 
 	if (drbd_module_major() < 9)
-		return resize_to(ctx, ctx->present, err);
+		return run_resize(ctx, resize_to_present, err);
 	r = step_require_resync(ctx, err);
 	if (r < 0)
 		return r;
@@ -165,13 +211,39 @@ static int write_size(struct step_context *ctx, struct ferry_error *err)
 
 static int resize(struct step_context *ctx, struct ferry_error *err)
 {
-	return ctx->state.role == DRBD_PRIMARY ? resize_to(ctx, ctx->wanted, err) : 0;
+	return ctx->state.role == DRBD_PRIMARY ? run_resize(ctx, resize_to_wanted, err) : 0;
+}
+
+/* If the link has just failed, a Primary of DRBD 8.4 grows, and then refuses its smaller peer. */
+static int follow_primary(const struct step_context *ctx, struct ferry_error *err)
+{
+	g_autofree char *size = g_strdup_printf("--size=%" PRIu64 "s", ctx->wanted / 512);
+
+	if (drbd_module_major() >= 9 || ctx->state.role == DRBD_PRIMARY ||
+	    ctx->present >= ctx->wanted || resize_to(ctx, ctx->wanted, NULL) == 0)
+		return 0;
+	/* Without a connection, 8.4 refuses --assume-clean. So the zeros will be resynchronized. */
+	return step_drbdsetup(ctx, "resize", size, NULL, err);
+}
+
+/*
+ * DRBD 9 remembers a size that it could not apply, and grows when its peer returns. The resize
+ * fails without a disk or during a resync, but in both cases no such size is pending.
+ */
+static int withdraw_size(struct step_context *ctx, struct ferry_error *err)
+{
+	if (drbd_module_major() >= 9 && ctx->state.role == DRBD_PRIMARY)
+		resize_to(ctx, ctx->present, NULL);
+	return 0;
 }
 
 static int await_size(struct step_context *ctx, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = deadline_min(ctx->deadline, STEP_SETTLE_MS);
+	const int r = follow_primary(ctx, err);
 
+	if (r < 0)
+		return r;
 	while (!ctx->conf.is_tiebreaker && step_device_bytes(ctx->minor) != ctx->wanted)
 		if (!deadline_retry(deadline, STEP_POLL_MS))
 			return error_fail(err, ETIMEDOUT,
@@ -186,19 +258,18 @@ static int extend_gates(struct step_context *ctx, struct ferry_error *err)
 	const int r =
 		ctx->conf.is_tiebreaker ? 0 : gate_resize(&ctx->conf, primary, ctx->deadline, err);
 
-	if (r < 0 || !primary || gate_resource_state(ctx->change.resource) != GATE_OPEN)
-		return r;
-	return firmware_start_replicator(ctx->change.resource, ctx->change.domain, ctx->deadline,
-					 err);
+	return r < 0 ? r : start_replicator(ctx, err);
 }
 
 const struct node_step disk_grow_steps[] = {
 	{ "pin", .run = pin },
+	{ "pin-kernel", .run = pin_kernel, .is_atomic = true },
 	{ "extend", .run = extend },
-	{ "move", .run = move_metadata },
+	{ "move", .run = move_metadata, .is_atomic = true },
 	{ "zero", .run = zero },
 	{ "size", .run = write_size },
-	{ "resize", .run = resize },
+	{ "resize", .run = resize, .is_atomic = true },
+	{ "withdraw-size", .run = withdraw_size },
 	{ "await-size", .run = await_size },
 	{ "gates", .run = extend_gates, .is_atomic = true },
 	{ 0 },

@@ -67,7 +67,12 @@ const struct disk_place *step_find_place(const struct step_context *ctx, struct 
 /* On a Primary of DRBD 9 with an Outdated peer: make the next connection begin with a resync. */
 int step_require_resync(const struct step_context *ctx, struct ferry_error *err);
 
-/* Resume the open gates that the Primary has suspended for its disconnection. */
+/* In an atomic step: suspend the open gates, refresh CTX, call CHANGE, and resume them. */
+int step_run_drained(struct step_context *ctx,
+		     int (*change)(struct step_context *ctx, struct ferry_error *err),
+		     struct ferry_error *err);
+
+/* Resume the open gates that step_run_drained() has suspended. */
 int step_resume_gates(const struct step_context *ctx, struct ferry_error *err);
 
 /* Connect the peers that are StandAlone. */

@@ -234,7 +234,11 @@ static int delete_lvs(void *data, struct ferry_error *err)
 
 static int pin(void *data, struct ferry_error *err)
 {
-	return disk_call_all(data, "pin", false, NULL, err);
+	const int r = disk_call_all(data, "pin", false, NULL, err);
+
+	if (r < 0)
+		return r;
+	return disk_call_all(data, "pin-kernel", false, NULL, err);
 }
 
 static int extend(void *data, struct ferry_error *err)
@@ -359,11 +363,16 @@ int disk_run(struct disk_job *job, bool dry_run, struct ferry_error *err)
 /* This works without the peers, because ferry repair needs the true size in the file. */
 static int undo_size(struct disk_job *job, struct ferry_error *err)
 {
+	int r;
+
 	job->change.bytes = disk_get_bytes(job, job->change.volume);
 	if (job->change.bytes == 0 || !json_get_bool(job->nodes[0].facts, "primary"))
 		return error_fail(err, EROFS,
 				  "only a Primary knows the size of %s; see ferry status",
 				  job->change.target);
+	r = disk_call(job, job->nodes, "withdraw-size", NULL, err);
+	if (r < 0)
+		return r;
 	if (job->change.uneven)
 		call_or_warn(disk_call_all, job, "reconnect", false, NULL);
 	return write_size(job, err);
