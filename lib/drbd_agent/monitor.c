@@ -8,6 +8,7 @@
 #include "lib/drbd_agent/actions_priv.h"
 #include "lib/drbd_agent/handoff_file.h"
 #include "lib/drbd_agent/takeover_lock.h"
+#include "lib/fence/decision.h"
 #include "lib/fence/file.h"
 #include "lib/gate/exclusion.h"
 #include "lib/gate/gate.h"
@@ -132,6 +133,14 @@ static void restore_safety(const struct drbd_agent_opts *opts)
 		log_warning("%s may run with unsafe options: %s", opts->resource, cause.text);
 }
 
+/* DRBD never retries a fencing handler, so make up for a failed or missed call. */
+static void reconcile(const struct drbd_agent_opts *opts, const struct drbd_state *state,
+		      struct ferry_deadline deadline)
+{
+	if (opts->instance && fence_file_reconcile_due(state))
+		call_or_warn(drbd_agent_run_fence, opts, "reconcile", deadline);
+}
+
 struct handoff_record {
 	enum handoff change;
 	bool fresh;
@@ -195,6 +204,9 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 	primary = report_as_primary(opts, ret_state, &before, &overdue);
 	/* A volume that is only half there is no reason to stop the guest. */
 	if (volumes_fd == -EWOULDBLOCK) {
+		/* The command may be waiting for writes that DRBD has suspended. */
+		if (drbd_module_major() == 8 && fence_is_suspended(ret_state))
+			reconcile(opts, ret_state, upkeep.deadline);
 		*ret_code = primary ? OCF_RUNNING_PROMOTED : OCF_SUCCESS;
 		return 0;
 	}
@@ -206,9 +218,7 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 		restore_safety(&upkeep);
 	if (opts->instance)
 		fence_file_update_watched(ret_state, opts->probe, upkeep.deadline);
-	/* DRBD never retries a fencing handler, so make up for a failed or missed call. */
-	if (opts->instance && fence_file_reconcile_due(ret_state))
-		call_or_warn(drbd_agent_run_fence, opts, "reconcile", upkeep.deadline);
+	reconcile(opts, ret_state, upkeep.deadline);
 	r = check_health(opts, ret_state, err);
 	if (r < 0) {
 		/* Pacemaker chooses the next Primary as soon as it hears of this failure. */
