@@ -34,7 +34,8 @@ static bool disk_was_repromoted(const struct gate_opts *opts)
 
 /*
  * Derive the OCF code from the tables of all gates. It is an error if only some are open. A command
- * is still adding, extending or removing the volume CHANGING (-1: none), so the others decide.
+ * is still adding, extending or removing the volume CHANGING (-1: none), so the others decide. It
+ * may have suspended those too.
  */
 static int query_tables(const struct gate_opts *opts, int changing, int *ret_code,
 			bool *ret_needs_resize, struct ferry_error *err)
@@ -57,6 +58,8 @@ static int query_tables(const struct gate_opts *opts, int changing, int *ret_cod
 		r = gate_get_info(&gates.devices[i], &info, err);
 		if (r < 0)
 			return r;
+		if (changing >= 0 && info.state == GATE_OPEN_SUSPENDED)
+			info.state = GATE_OPEN;
 		code = gate_monitor_code(info.state);
 		if (is_changing && code != OCF_NOT_RUNNING && info.state != GATE_FOREIGN)
 			continue;

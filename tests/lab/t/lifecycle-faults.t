@@ -98,7 +98,14 @@ on node2 'cat /root/journal' | jq -c '.action = 2 | .committed = true' |
 	on -i node2 "cat >$journal"
 refused 1 'node2 has an obsolete journal' disk remove vm1 vdb --yes
 on node2 "rm $journal"
-succeeds "a thin disk grows" node2 disk grow vm1 vdb 1G
+inject node1 ferry gates-drained stop
+on -t 300 node2 'ferry disk grow vm1 vdb 1G' >/dev/null 2>&1 &
+must "a step hangs with both gates suspended" \
+	wait_until "that" 60 injected node1 ferry gates-drained
+ok "the gate's monitor passes" on node1 'ferry-gate monitor --drbd-resource vm1 --timeout 4000'
+continue_helper node1 ferry
+wait $!
+is "a thin disk grows" $? 0
 is "without taking space" "$(allocated vm1-drbd1)" "0 0"
 qemu_io() {
 	on node1 "virsh qemu-monitor-command vm1 --hmp \
