@@ -67,6 +67,7 @@ static const struct node_op *const operations[] = {
 	&adopt_op_extend,
 	&adopt_op_inspect,
 	&adopt_op_reserve,
+	&adopt_op_resize,
 	&adopt_op_survey,
 	&adopt_op_switch,
 	&disk_op_inspect,

@@ -117,6 +117,10 @@ static int call_node(const struct adoption *adoption, const char *node, const st
 	json_add_string(args, "drbd", adoption->gated ? adoption->guest->drbd : "");
 	json_add_string(args, "name", adoption->state.name);
 	json_add_string(args, "node", node);
+	if (adoption->nodes->len > 1)
+		json_add_string(args, "peer", adoption->nodes->pdata[1]);
+	else if (adoption->disk_nodes && adoption->disk_nodes[0])
+		json_add_string(args, "peer", adoption->disk_nodes[0]);
 	json_add_string(args, "gated_xml", json_get_string(adoption->home, "gated_xml"));
 	json_add_string(args, "stamp", json_get_string(adoption->reservation, "stamp"));
 	json_add_bool(args, "primary", node == adoption->nodes->pdata[0]);

@@ -21,6 +21,7 @@
 #include "lib/owner/disk.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/io.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
@@ -30,6 +31,8 @@
 #include "lib/vm/resource/config_file.h"
 
 #define GROWTH_MIB 4 /* for the owner record and DRBD's larger bitmap */
+#define GROWTH_TIMEOUT_MS 15000
+#define GROWTH_POLL_MS 100
 #define RESYNC_TIMEOUT_MS 120000
 #define QUERY_TIMEOUT_MS 30000
 #define CONFIG_MAX (8 * 1024 * 1024)
@@ -384,6 +387,45 @@ static int check_not_restarted(const char *name, pid_t instance, struct ferry_er
 			  name);
 }
 
+static int run_resize(struct json_object *args, struct json_object *reply,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct drbd_conf conf;
+	const int r = load_conf(args, deadline, &conf, err);
+
+	if (r < 0)
+		return r;
+	trace_event("resizing", "%s", conf.resource);
+	return RUN(deadline, NULL, err, "drbdadm", "resize", conf.resource);
+}
+
+const struct node_op adopt_op_resize = { "in-place-resize", run_resize };
+
+/*
+ * Resize DRBD, and wait a while for MINOR to have BYTES. With DRBD 8.4 the peer does it. Here it
+ * would wait for the guest's writes, and block the fence-peer handler if the link has just failed.
+ */
+static int resize(struct json_object *args, int minor, uint64_t bytes,
+		  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *peer = drbd_module_major() < 9 ? json_get_optional(args, "peer") : NULL;
+	struct ferry_deadline soon;
+	uint64_t present;
+	unsigned int block;
+	int r;
+
+	if (peer && !name_valid(peer))
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid peer");
+	r = node_call(peer, &adopt_op_resize, args, deadline, NULL, err);
+	if (r < 0)
+		return r;
+	soon = deadline_min(deadline, GROWTH_TIMEOUT_MS);
+	do
+		r = drbd_device_limits(minor, &present, &block, err);
+	while (r == 0 && present < bytes && deadline_retry(soon, GROWTH_POLL_MS));
+	return r;
+}
+
 static int run_reserve(struct json_object *args, struct json_object *reply,
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -408,7 +450,7 @@ static int run_reserve(struct json_object *args, struct json_object *reply,
 	r = drbd_device_limits(conf.minors[0], &old_bytes, &block, err);
 	if (r < 0)
 		return r;
-	r = RUN(deadline, NULL, err, "drbdadm", "resize", conf.resource);
+	r = resize(args, conf.minors[0], old_bytes + OWNER_AREA, deadline, err);
 	if (r < 0)
 		return r;
 	r = await_redundancy(conf.resource, deadline, err);

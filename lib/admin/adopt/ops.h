@@ -34,9 +34,12 @@ extern const struct node_op adopt_op_extend;
 
 /*
  * On the guest's node: resize DRBD, and write an owner record for "gated_xml" into the new space.
- * Replies with a "stamp" for the switch.
+ * Replies with a "stamp" for the switch. "peer" is another node of the DRBD resource.
  */
 extern const struct node_op adopt_op_reserve;
+
+/* Resize DRBD. Only adopt_op_reserve calls this. */
+extern const struct node_op adopt_op_resize;
 
 /* On all nodes, the guest's last: adapt DRBD's configuration. Demotes unless "primary". */
 extern const struct node_op adopt_op_configure;

@@ -11,9 +11,13 @@ wait_cluster_idle 120
 at=$(locate_resource db)
 to=$(peer_of "$at")
 
+since=$(now_ms)
 inject "$at" ferry checkpoint-stored kill
 ferry "$to" adopt db --yes
 expect_result "it is killed while the guest has no QEMU" 1 "left in maintenance"
+# On the guest's node, DRBD 8.4 would deadlock if the link had just failed.
+ok "the other node has resized DRBD" traced "$since" "$to ferry .* resizing"
+ok "... and only that" no traced "$since" "$at ferry .* resizing"
 nonce=$(witness_now db | cut -d' ' -f1)
 sectors=$(on "$at" 'cat /sys/block/drbd5/size')
 ok "its disk is demoted" \
