@@ -129,12 +129,16 @@ libferry_a_SOURCES += \
 	lib/fence/decision.h \
 	lib/fence/fence.c \
 	lib/fence/fence.h \
+	lib/fence/fence_priv.h \
 	lib/fence/fencer.c \
 	lib/fence/fencer.h \
 	lib/fence/file.c \
 	lib/fence/file.h \
+	lib/fence/outdate.c \
 	lib/fence/peer.c \
-	lib/fence/peer.h
+	lib/fence/peer.h \
+	lib/fence/resync.c \
+	lib/fence/view.c
 
 libferry_a_SOURCES += \
 	lib/owner/by_disk.c \

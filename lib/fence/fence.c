@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The actions of ferry-fence: gather the facts, apply the decision table, repeat. */
+/* The exclusion of a lost peer: gather the facts, apply the decision table, repeat. */
 #include "lib/fence/fence.h"
 
 #include <errno.h>
@@ -9,29 +9,17 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/drbd/drbd.h"
-#include "lib/drbd/find.h"
 #include "lib/drbd/generation.h"
 #include "lib/fence/ban.h"
-#include "lib/fence/cib.h"
+#include "lib/fence/fence_priv.h"
 #include "lib/fence/fencer.h"
-#include "lib/fence/file.h"
 #include "lib/fence/peer.h"
 #include "lib/util/bounded.h"
-#include "lib/util/cleanup.h"
-#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/util/xml.h"
 
-/* A round that takes longer is killed and repeated. */
-#define ROUND_TIMEOUT_MS 90000
-#define RESYNC_END_MS 2000
 #define OWN_RESUME_MS 10000
 #define ROUND_INTERVAL_MS 1000
-/*
- * The time limit of before-resync-source, for which the guest's writes may have to wait. After a
- * timeout, the monitor writes the ban.
- */
-#define RESYNC_DELAY_MS 2000
 /* A call this soon after a timeout belongs to the same promotion. */
 #define RETRY_S 10
 /* How long a Primary's I/O stays suspended for peers that were disconnected on purpose. */
@@ -51,18 +39,6 @@
 #define PEER_TIMEOUT_MIN_S 2
 #define PEER_TIMEOUT_MAX_S 20
 
-/* The format of an XPath that selects a ban by its ID, provided that it exempts the given node. */
-#define BAN_XPATH "//rsc_location[@id='%s'][rule/expression/@value='%s']"
-
-/* DRBD's and the cluster's state. Exists only in a bounded() child, whose exit frees it. */
-struct view {
-	const struct fence_opts *opts;
-	struct drbd_state drbd;
-	const xmlNode *cib, *nodes, *constraints;
-	struct fence_resource rsc;
-	char self[NAME_SIZE], peer[NAME_SIZE]; /* cluster node names */
-};
-
 /* What one round of exclude_peer() passes on to the next. */
 struct progress {
 	bool is_promotion, was_primary;
@@ -70,98 +46,6 @@ struct progress {
 	struct ferry_deadline precedence, grace, keepalive;
 	struct fence_decision decision;
 };
-
-/* The lock is held until the child exits. */
-static int take_lock(const struct view *view, enum fence_file kind, struct ferry_error *err)
-{
-	const int r = fence_file_lock(view->opts->resource, kind);
-
-	return r < 0 ? error_errno(err, -r, "cannot lock") : 0;
-}
-
-/* Take the lock FENCE_FILE_UPDATE, and read DRBD's state into VIEW. */
-static int read_drbd(struct view *view, struct ferry_error *err)
-{
-	const int r = take_lock(view, FENCE_FILE_UPDATE, err);
-
-	if (r < 0)
-		return r;
-	return drbd_get_state(view->opts->resource, deadline_never(), &view->drbd, err);
-}
-
-/* Read the CIB into VIEW. Returns -ENOENT only if no clone manages the resource. */
-static int read_cib(struct view *view, struct ferry_error *err)
-{
-	xmlDoc *doc;
-	int r = pacemaker_query(NULL, NULL, deadline_never(), &doc, err);
-
-	if (r < 0)
-		return r;
-	view->cib = xmlDocGetRootElement(doc);
-	view->nodes = fence_cib_section(view->cib, "nodes");
-	view->constraints = fence_cib_section(view->cib, "constraints");
-	r = fence_cib_resource(view->cib, view->opts->resource, &view->rsc, err);
-	if (r < 0 || cib_node_name(view->nodes, view->opts->host, view->self))
-		return r;
-	return pacemaker_local_node(deadline_never(), view->self, err);
-}
-
-/* Whether HOST is a cluster node other than this one. Its node name is stored in VIEW->peer. */
-static bool is_peer_host(struct view *view, const char *host)
-{
-	return host && cib_node_name(view->nodes, host, view->peer) &&
-	       strcmp(view->peer, view->self) != 0;
-}
-
-/*
- * read_cib(), and set VIEW->peer to the cluster node of DRBD's PEER, which may be NULL. -ENXIO if
- * none matches.
- */
-static int read_cib_for_peer(struct view *view, const struct drbd_peer *peer,
-			     struct ferry_error *err)
-{
-	const int named_id = view->opts->peer_node_id;
-	const bool is_named = !peer || named_id < 0 || peer->node_id == named_id;
-	struct drbd_conf conf;
-	int r = read_cib(view, err);
-
-	if (r < 0)
-		return r;
-	if (is_named && is_peer_host(view, view->opts->peer_host))
-		return 0;
-	if (peer && is_peer_host(view, peer->name))
-		return 0;
-	/* With one peer, it is the other of the cluster's two nodes, or of DRBD's two hosts. */
-	if (view->drbd.npeers <= 1) {
-		const xmlNode *first = xml_child(view->nodes, "node");
-
-		if (first && xmlChildElementCount(first->parent) == 2 &&
-		    (is_peer_host(view, cib_attr(first, "uname")) ||
-		     is_peer_host(view, cib_attr(xml_next(first, "node"), "uname"))))
-			return 0;
-		if (drbd_conf_load(view->opts->resource, deadline_never(), &conf, NULL) == 0 &&
-		    conf.nhosts == 2 &&
-		    (is_peer_host(view, conf.hosts[0]) || is_peer_host(view, conf.hosts[1])))
-			return 0;
-	}
-	return error_fail(err, ENXIO,
-			  "DRBD's peer matches no cluster node; set its node "
-			  "attribute " CIB_HOSTNAME_ATTRIBUTE
-			  " to its uname -n, or " CIB_ADDRESSES_ATTRIBUTE
-			  " to its floating address");
-}
-
-/*
- * Returns the peer NODE_ID, or the first peer if NODE_ID is negative. The result may be NULL: DRBD
- * 8.4 lists no connection while it is StandAlone.
- */
-static const struct drbd_peer *find_connection(const struct drbd_state *state, int node_id)
-{
-	drbd_for_each_peer (peer, state)
-		if (node_id < 0 || peer->node_id == node_id)
-			return peer;
-	return NULL;
-}
 
 static bool is_in_use(const struct drbd_state *state)
 {
@@ -341,75 +225,12 @@ static int compare_with_rivals(const struct view *view, struct fence_facts *fact
 	return 0;
 }
 
-/* A ban that exempts this node and the peers that are in sync. The caller frees it. */
-static char *format_ban(const struct view *view)
-{
-	char exempt[DRBD_MAX_PEERS + 1][NAME_SIZE];
-	unsigned int nexempt = 0;
-
-	strcpy(exempt[nexempt++], view->self);
-	drbd_for_each_peer (peer, &view->drbd)
-		if (fence_peer_in_sync(peer) &&
-		    cib_node_name(view->nodes, peer->name, exempt[nexempt]))
-			nexempt++;
-	return fence_cib_format_ban(view->cib, &view->rsc, exempt, nexempt);
-}
-
-static int create_ban(const struct view *view, struct ferry_error *err)
-{
-	g_autofree char *ban = format_ban(view);
-
-	return pacemaker_create("constraints", ban, deadline_never(), err);
-}
-
-/* While the ban must stay for one replica, rewrite it if another has caught up or fallen behind. */
-static int update_exemptions(const struct view *view, struct ferry_error *err)
-{
-	g_autofree char *xpath = g_strdup_printf(BAN_XPATH, view->rsc.ban_id, view->self);
-	g_autofree char *ban = format_ban(view);
-	char node[NAME_SIZE];
-
-	if (!fence_has_current_data(&view->drbd) ||
-	    (view->drbd.role != DRBD_PRIMARY &&
-	     fence_cib_nexempt(view->constraints, &view->rsc) > 1))
-		return 0;
-	drbd_for_each_peer (peer, &view->drbd) {
-		bool is_banned;
-
-		if (!cib_node_name(view->nodes, peer->name, node))
-			continue;
-		is_banned = fence_cib_ban(view->constraints, &view->rsc, view->self, node) ==
-			    FENCE_BAN_PEER;
-		if (is_banned && fence_peer_in_sync(peer))
-			trace_event("readmitting", "%s: %s", view->rsc.ban_id, node);
-		else if (!is_banned && fence_peer_is_behind(peer) && fence_is_ahead(&view->drbd) &&
-			 fence_is_quorate(view->cib))
-			trace_event("banning", "%s: it is behind", node);
-		else
-			continue;
-		return pacemaker_replace(xpath, ban, deadline_never(), err);
-	}
-	return 0;
-}
-
-/* Remove the ban, or only the exemption of NODE, provided that it still exempts HOLDER. */
-static int remove_from_ban(const struct view *view, const char *holder, const char *node,
-			   struct ferry_error *err)
-{
-	g_autoptr(GString) xpath = g_string_new(NULL);
-
-	g_string_printf(xpath, BAN_XPATH, view->rsc.ban_id, holder);
-	if (node)
-		g_string_append_printf(xpath, "/rule/expression[@value='%s']", node);
-	return pacemaker_remove(xpath->str, deadline_never(), err);
-}
-
 /* Gather the facts about PEER, store the decision in PROGRESS, and carry it out. */
 static int decide_and_act(struct view *view, const struct drbd_peer *peer,
 			  struct progress *progress, struct ferry_error *err)
 {
 	struct fence_facts facts;
-	int r = read_cib_for_peer(view, peer, err);
+	int r = fence_read_cib_for_peer(view, peer, err);
 
 	if (r < 0)
 		return r;
@@ -434,15 +255,15 @@ static int decide_and_act(struct view *view, const struct drbd_peer *peer,
 		return 0;
 	trace_event("banning", "%s: %s", view->peer, progress->decision.reason);
 	if (facts.ban == FENCE_BAN_NONE)
-		return create_ban(view, err);
-	return remove_from_ban(view, view->self, view->peer, err);
+		return fence_create_ban(view, err);
+	return fence_remove_from_ban(view, view->self, view->peer, err);
 }
 
 static bool peer_answers(struct view *view, const struct drbd_peer *peer, struct progress *progress)
 {
 	struct fence_facts facts = { .flags = 0 };
 
-	if (read_cib_for_peer(view, peer, NULL) == 0)
+	if (fence_read_cib_for_peer(view, peer, NULL) == 0)
 		query_peer(view, progress, &facts);
 	return (facts.flags & FENCE_PEER_ANSWERS) != 0;
 }
@@ -485,11 +306,11 @@ static int fence_round(void *arg, void *reply, struct ferry_error *err)
 	struct view view = { .opts = arg };
 	struct progress *progress = reply;
 	const struct drbd_peer *peer;
-	int r = read_drbd(&view, err);
+	int r = fence_read_drbd(&view, err);
 
 	if (r < 0)
 		return r;
-	peer = find_connection(&view.drbd, view.opts->peer_node_id);
+	peer = fence_find_connection(&view.drbd, view.opts->peer_node_id);
 	if (!view.drbd.exists || (progress->was_primary && view.drbd.role != DRBD_PRIMARY))
 		return error_fail(err, ECANCELED, "the resource is demoted or down");
 	progress->was_primary = view.drbd.role == DRBD_PRIMARY;
@@ -533,7 +354,7 @@ static int exclude_peer(const struct fence_opts *opts, struct ferry_error *err)
 		bool has_deadline = !progress.was_primary && !deadline_passed(opts->deadline);
 		int r = bounded("querying the cluster", fence_round, (void *)opts, &progress,
 				sizeof progress,
-				has_deadline ? opts->deadline : deadline_in(ROUND_TIMEOUT_MS),
+				has_deadline ? opts->deadline : deadline_in(FENCE_ROUND_TIMEOUT_MS),
 				&cause);
 		const char *reason = r < 0 ? cause.text : progress.decision.reason;
 		bool refused = r == -ENOENT || (r == 0 && progress.decision.action == FENCE_REFUSE);
@@ -561,175 +382,9 @@ static int exclude_peer(const struct fence_opts *opts, struct ferry_error *err)
 	}
 }
 
-static bool needs_ban(const struct drbd_state *state)
-{
-	return fence_is_ahead(state) || (fence_has_outdated_peer(state) &&
-					 fence_file_is_marked(state->resource, FENCE_FILE_BANNED));
-}
-
-/* Peers must be able to find this node by its host name, even while it is down. */
-static int publish_hostname(const struct view *view, struct ferry_error *err)
-{
-	if (cib_node_of_host(view->nodes, view->opts->host))
-		return 0;
-	return pacemaker_set_node_attribute(view->self, CIB_HOSTNAME_ATTRIBUTE, view->opts->host,
-					    deadline_never(), err);
-}
-
-/*
- * Mark the peer NODE_ID as Inconsistent in STATE. After a resize, it is still UpToDate when DRBD
- * calls before-resync-source.
- */
-static void anticipate_resync(struct drbd_state *state, int node_id)
-{
-	const struct drbd_peer *peer = find_connection(state, node_id);
-
-	if (peer)
-		state->peers[peer - state->peers].volumes[0].disk = DRBD_INCONSISTENT;
-}
-
-/* In a bounded() child: create, rewrite or remove this node's ban, to match DRBD's state. */
-static int update_ban(void *arg, void *reply, struct ferry_error *err)
-{
-	struct view view = { .opts = arg };
-	const char *resource = view.opts->resource;
-	enum fence_ban ban;
-	int r = take_lock(&view, FENCE_FILE_RELAX, err);
-
-	if (r < 0)
-		return r;
-	r = read_drbd(&view, err);
-	if (r < 0)
-		return r;
-	if (view.opts->resync_begins)
-		anticipate_resync(&view.drbd, view.opts->peer_node_id);
-	r = read_cib(&view, err);
-	if (r == -ENOENT) { /* no clone, so no ban */
-		fence_file_mark(resource, FENCE_FILE_CLEAR);
-		return 0;
-	}
-	if (r < 0)
-		return r;
-	ban = fence_cib_ban(view.constraints, &view.rsc, view.self, "");
-	if (ban == FENCE_BAN_NONE && needs_ban(&view.drbd)) {
-		log_info("%s: banning the replicas that are behind", resource);
-		if (!fence_is_quorate(view.cib))
-			return 0;
-		r = create_ban(&view, err);
-		if (r == 0) /* so that the monitor removes it after the resync */
-			fence_file_mark_banned(&view.drbd);
-		return r;
-	}
-	if (ban == FENCE_BAN_PEER) {
-		/* Empty the marker's list of peers, so that the monitor retries after a failure. */
-		fence_file_mark(resource, FENCE_FILE_BANNED);
-		if (!fence_may_unban(&view.drbd, fence_cib_nexempt(view.constraints, &view.rsc))) {
-			if (view.drbd.npeers > 1)
-				r = update_exemptions(&view, err);
-			if (r == 0)
-				fence_file_mark_banned(&view.drbd);
-			return r;
-		}
-		r = remove_from_ban(&view, view.self, NULL, err);
-		if (r < 0)
-			return r;
-		trace_event("unbanned", "%s", view.rsc.ban_id);
-		log_info("%s: all replicas are in sync; removed %s", resource, view.rsc.ban_id);
-	}
-	/* A conversion, a killed promotion or resume_io() may have left DRBD's quorum off. */
-	if (view.drbd.npeers > 1 && drbd_fully_redundant(&view.drbd))
-		r = drbd_restore_quorum(resource, deadline_never(), err);
-	if (r < 0)
-		return r;
-	r = publish_hostname(&view, err);
-	if (r < 0)
-		return r;
-	fence_file_mark_clear(resource, view.rsc.ban_id);
-	return 0;
-}
-
-int fence_update_ban(const struct fence_opts *opts, struct ferry_error *err)
-{
-	return bounded("updating the ban", update_ban, (void *)opts, NULL, 0,
-		       deadline_in(ROUND_TIMEOUT_MS), err);
-}
-
-int fence_end_resync(const struct fence_opts *opts, struct ferry_error *err)
-{
-	const struct ferry_deadline deadline = deadline_in(ROUND_TIMEOUT_MS);
-	struct drbd_state state;
-
-	if (drbd_module_major() >= 9 && drbd_get_state(opts->resource, deadline, &state, NULL) == 0)
-		drbd_resend_missed_writes(&state, deadline);
-	return fence_update_ban(opts, err);
-}
-
-int fence_before_resync(const struct fence_opts *opts, struct ferry_error *err)
-{
-	const struct ferry_deadline deadline = deadline_in(RESYNC_DELAY_MS);
-	struct fence_opts resync_opts = *opts;
-	struct drbd_state state;
-	const int r = drbd_get_state(opts->resource, deadline, &state, err);
-
-	if (r < 0)
-		return r;
-	anticipate_resync(&state, opts->peer_node_id);
-	if (!fence_is_ahead(&state) || fence_file_ban_is_current(&state))
-		return 0;
-	resync_opts.resync_begins = true;
-	return bounded("writing the ban", update_ban, &resync_opts, NULL, 0, deadline, err);
-}
-
-bool fence_resync_waits(const struct fence_opts *opts)
-{
-	const struct drbd_peer *peer = NULL;
-	struct drbd_state state;
-
-	if (drbd_module_major() < 9)
-		return true;
-	if (drbd_get_state(opts->resource, deadline_in(RESYNC_DELAY_MS), &state, NULL) == 0)
-		peer = find_connection(&state, opts->peer_node_id);
-	if (!peer)
-		return true;
-	drbd_for_each_volume (volume, peer)
-		if (strcmp(volume->replication, "WFBitMapS") == 0 ||
-		    strcmp(volume->replication, "StartingSyncS") == 0)
-			return true;
-	return false;
-}
-
-int fence_check_resync(const struct fence_opts *opts, struct ferry_error *err)
-{
-	const struct ferry_deadline deadline = deadline_in(ROUND_TIMEOUT_MS);
-	const struct drbd_peer *marked;
-	struct drbd_state state;
-	int r = drbd_get_state(opts->resource, deadline, &state, err);
-
-	/*
-	 * A source learns of the end of its resync only after the handler has returned, and no
-	 * event here says when. If it is disconnected before that, it begins another resync, during
-	 * which this replica misses the Primary's writes.
-	 */
-	if (r == 0 && drbd_find_marked_peer(&state)) {
-		deadline_sleep(deadline, RESYNC_END_MS);
-		r = drbd_get_state(opts->resource, deadline, &state, err);
-	}
-	if (r < 0)
-		return r;
-	/*
-	 * Blocks that stay marked as out of sync with another Secondary would look like damage
-	 * after a migration. A reconnection clears the marks.
-	 */
-	marked = drbd_find_marked_peer(&state);
-	if (marked)
-		return drbd_restart_connection(opts->resource, marked, deadline, err);
-	return drbd_resync_left_behind(&state, deadline, err);
-}
-
-/* Call FN for each disconnected peer of STATE, until it fails. -ECANCELED if there is none. */
-static int for_each_lost_peer(const struct fence_opts *opts, const struct drbd_state *state,
-			      int (*fn)(const struct fence_opts *, struct ferry_error *),
-			      struct ferry_error *err)
+int fence_for_each_lost_peer(const struct fence_opts *opts, const struct drbd_state *state,
+			     int (*fn)(const struct fence_opts *, struct ferry_error *),
+			     struct ferry_error *err)
 {
 	struct fence_opts peer_opts = *opts;
 	bool found = false;
@@ -766,13 +421,13 @@ static int fence_if_lost(const struct fence_opts *opts, struct ferry_error *err)
 int fence_exclude(const struct fence_opts *opts, struct ferry_error *err)
 {
 	struct drbd_state state;
-	int r = drbd_get_state(opts->resource, deadline_in(ROUND_TIMEOUT_MS), &state, err);
+	int r = drbd_get_state(opts->resource, deadline_in(FENCE_ROUND_TIMEOUT_MS), &state, err);
 
 	if (r < 0 || state.role != DRBD_PRIMARY || !fence_peer_may_catch_up(&state))
 		return r;
-	if (fence_ban_covers_outdated(&state, deadline_in(ROUND_TIMEOUT_MS)))
+	if (fence_ban_covers_outdated(&state, deadline_in(FENCE_ROUND_TIMEOUT_MS)))
 		return 0;
-	return for_each_lost_peer(opts, &state, fence_if_lost, err);
+	return fence_for_each_lost_peer(opts, &state, fence_if_lost, err);
 }
 
 int fence_peer(const struct fence_opts *opts, struct ferry_error *err)
@@ -803,7 +458,7 @@ static int resume_io(void *arg, void *reply, struct ferry_error *err)
 	const struct fence_opts opts = { .resource = before->resource };
 	struct view view = { .opts = &opts };
 	bool lacks_replica = before->npeers == 0;
-	int r = read_drbd(&view, err);
+	int r = fence_read_drbd(&view, err);
 
 	if (r < 0 || !fence_is_suspended(&view.drbd) || view.drbd.npeers != before->npeers)
 		return r;
@@ -853,158 +508,10 @@ int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err)
 		return r;
 	if (!fence_is_suspended(&state))
 		return fence_update_ban(opts, err);
-	r = for_each_lost_peer(opts, &state, exclude_peer, err);
+	r = fence_for_each_lost_peer(opts, &state, exclude_peer, err);
 	if (r < 0)
 		return r;
 	await_own_resume(opts->resource);
-	return bounded("resuming I/O", resume_io, &state, NULL, 0, deadline_in(ROUND_TIMEOUT_MS),
-		       err);
-}
-
-/*
- * The bounded() child of check_peer_down() and give_up_peer(). Returns -EPERM unless the peer's
- * disk is known not to be running.
- */
-static int give_up_in_child(void *arg, void *reply, struct ferry_error *err)
-{
-	struct view view = { .opts = arg };
-	struct fence_facts facts = { .flags = 0 };
-	const bool *check_only = reply;
-	const struct drbd_peer *peer;
-	int r = read_drbd(&view, err);
-
-	if (r < 0)
-		return r;
-	peer = find_connection(&view.drbd, view.opts->peer_node_id);
-	if (peer && drbd_peer_is_tiebreaker(peer))
-		return 0;
-	r = read_cib_for_peer(&view, peer, err);
-	if (r < 0)
-		return r;
-	if (!fence_is_quorate(view.cib))
-		return error_fail(err, EPERM,
-				  "this partition has no quorum; see ferry-fence(8), A LOST PEER");
-	fence_cib_facts(view.cib, &view.rsc, view.self, view.peer, &facts);
-	if (facts.node == FENCE_NODE_MEMBER && facts.role == FENCE_ROLE_PROMOTED)
-		return error_fail(err, EPERM,
-				  "%s is promoted, and has the current data; let this disk connect",
-				  view.peer);
-	if (facts.node == FENCE_NODE_MEMBER && !fence_may_give_up(&facts))
-		return error_fail(err, EPERM,
-				  for_shell("the disk is running on %s; let it connect, or stop it "
-					    "with crm node standby %s"),
-				  view.peer, view.peer);
-	if (!fence_may_give_up(&facts))
-		return error_fail(err, EPERM,
-				  "%s is neither fenced nor shut down; see ferry-fence(8)",
-				  view.peer);
-	if (*check_only)
-		return 0;
-	/*
-	 * The lost node's CIB must not win when it returns: its ban would move the guest back to
-	 * the data that was given up.
-	 */
-	if (facts.node == FENCE_NODE_DOWN)
-		r = cluster_outrank_absent(deadline_never(), err);
-	if (r < 0)
-		return r;
-	if (facts.ban == FENCE_BAN_SELF)
-		return remove_from_ban(&view, view.peer, NULL, err);
-	return 0;
-}
-
-static int check_peer_down(const struct fence_opts *opts, struct ferry_error *err)
-{
-	bool check_only = true;
-
-	return bounded("querying the cluster", give_up_in_child, (void *)opts, &check_only,
-		       sizeof check_only, opts->deadline, err);
-}
-
-/* Overrule the CIB of a peer that is down, and remove a ban that it has left behind. */
-static int give_up_peer(const struct fence_opts *opts, struct ferry_error *err)
-{
-	bool check_only = false;
-
-	return bounded("updating the CIB", give_up_in_child, (void *)opts, &check_only,
-		       sizeof check_only, opts->deadline, err);
-}
-
-/*
- * In a bounded() child: ban all peers that are not in sync. This only makes the ban stricter, so it
- * does not need FENCE_FILE_RELAX.
- */
-static int ban_in_child(void *arg, void *reply, struct ferry_error *err)
-{
-	struct view view = { .opts = arg };
-	g_autofree char *xpath = NULL, *ban = NULL;
-	int r = read_drbd(&view, err);
-
-	if (r < 0)
-		return r;
-	r = read_cib(&view, err);
-	if (r < 0)
-		return r;
-	fence_file_mark_banned(&view.drbd);
-	if (fence_cib_ban(view.constraints, &view.rsc, view.self, "") != FENCE_BAN_PEER)
-		return create_ban(&view, err);
-	xpath = g_strdup_printf(BAN_XPATH, view.rsc.ban_id, view.self);
-	ban = format_ban(&view);
-	return pacemaker_replace(xpath, ban, deadline_never(), err);
-}
-
-/* Write the ban, and promote an Outdated disk. That needs force, and DRBD then calls no handler. */
-static int promote_outdated(const struct fence_opts *opts, struct ferry_error *err)
-{
-	const int r = bounded("writing the ban", ban_in_child, (void *)opts, NULL, 0,
-			      opts->deadline, err);
-
-	if (r < 0)
-		return r;
-	return drbd_force_primary(opts->resource, opts->deadline, err);
-}
-
-int fence_outdate_peer(const struct fence_opts *opts,
-		       int (*prepare)(const struct fence_opts *opts, struct ferry_error *err),
-		       struct ferry_error *err)
-{
-	ferry_autoclose int override = fence_file_lock(opts->resource, FENCE_FILE_OVERRIDE);
-	struct drbd_state state;
-	int r;
-
-	if (override < 0)
-		return error_errno(err, -override, "cannot lock");
-	r = drbd_get_state(opts->resource, opts->deadline, &state, err);
-	if (r < 0)
-		return r;
-	if (!state.exists || state.role != DRBD_SECONDARY ||
-	    (fence_local_state(&state) == FENCE_NO_DATA && !fence_is_outdated_alone(&state)) ||
-	    drbd_fully_redundant(&state))
-		return error_fail(err, EINVAL,
-				  "not a disconnected Secondary with complete data; "
-				  "see drbdadm status %s",
-				  opts->resource);
-	r = for_each_lost_peer(opts, &state, check_peer_down, err);
-	if (r < 0)
-		return r;
-	r = prepare(opts, err);
-	if (r < 0)
-		return r;
-	r = for_each_lost_peer(opts, &state, give_up_peer, err);
-	if (r == 0)
-		fence_file_mark_watched(opts->resource);
-	/* Only a ban makes Pacemaker's promotion ignore the report of a stopped replica. */
-	if (r == 0 && drbd_all_uptodate(&state) && fence_find_rival(&state))
-		r = bounded("writing the ban", ban_in_child, (void *)opts, NULL, 0, opts->deadline,
-			    err);
-	if (r < 0 || drbd_all_uptodate(&state))
-		return r;
-	/* Only a promotion makes DRBD call the handler, and record its answer. */
-	if (fence_is_outdated_alone(&state))
-		r = promote_outdated(opts, err);
-	else
-		r = drbd_primary(&state, opts->deadline, err);
-	if (r < 0)
-		return r;
-	return drbd_secondary(&state, opts->deadline, err);
+	return bounded("resuming I/O", resume_io, &state, NULL, 0,
+		       deadline_in(FENCE_ROUND_TIMEOUT_MS), err);
 }
