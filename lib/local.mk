@@ -597,6 +597,8 @@ libferry_a_SOURCES += \
 	lib/admin/status/report.h \
 	lib/admin/status/state.c \
 	lib/admin/status/state.h \
+	lib/admin/status/state_priv.h \
+	lib/admin/status/state_readiness.c \
 	lib/admin/status/stores.c \
 	lib/admin/status/stores.h \
 	lib/admin/status/timeline.c \

@@ -3,8 +3,11 @@
 /* Pure: no I/O, no clock. */
 #include "lib/admin/cib/inventory.h"
 
+#include <string.h>
+
 #include "lib/admin/cib/layout.h"
 #include "lib/cluster/cib_nodes.h"
+#include "lib/util/for_each.h"
 #include "lib/util/xml.h"
 
 struct index {
@@ -40,6 +43,15 @@ bool id_list_has(GPtrArray *list, const char *id)
 bool inventory_is_part(const struct managed_guest *guest, const char *id)
 {
 	return id_list_has(guest->parts, id);
+}
+
+const char *inventory_find_part(const struct managed_guest *guest, const char *key,
+				const char *next)
+{
+	ptr_array_for_each (const char, id, guest->parts)
+		if (g_str_has_prefix(key, id) && g_str_has_prefix(key + strlen(id), next))
+			return id;
+	return NULL;
 }
 
 bool inventory_may_run(const struct managed_guest *guest, const char *node)

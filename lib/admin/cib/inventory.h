@@ -50,6 +50,10 @@ bool id_list_has(GPtrArray *list, const char *id);
 
 bool inventory_is_part(const struct managed_guest *guest, const char *id);
 
+/* Returns the ID of the guest's resource for which KEY begins with ID and NEXT, or NULL. */
+const char *inventory_find_part(const struct managed_guest *guest, const char *key,
+				const char *next);
+
 bool inventory_may_run(const struct managed_guest *guest, const char *node);
 
 /* Whether the guest may run on NODE or, by the CIB's <status>, may not have left it yet. */
