@@ -11,6 +11,7 @@ failed. The exit code is 0 if all has passed, 1 after a failure, 2 for a usage e
 nothing has failed but --for has left tests to a later run. The packages and the lab's cache remain
 afterwards, and so do the logs after a failure."""
 import argparse
+import contextlib
 import datetime
 import functools
 import math
@@ -274,6 +275,9 @@ class Run:
             for reason in dict.fromkeys(re.findall(r"# SKIP (.+)", text)):
                 print("   ", reason, flush=True)
         if self.commit and (passed or failed):
+            # Tests may have been added since the run began, or their list may be half edited.
+            with contextlib.suppress(Exception):
+                self.table = suites.load()
             results.record(self.table, [result])
 
     def count_earlier(self, earlier):

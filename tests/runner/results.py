@@ -67,14 +67,15 @@ def replace_file(path, text):
 
 
 def record(suites, new=()):
-    """Adds these results, drops those of tests that no longer exist, and writes the page."""
+    """Adds these results, or if there are none, drops those of tests that no longer exist. Then it
+    writes the page."""
     lock = os.open(TOP / "tests", os.O_RDONLY)
     try:
         fcntl.flock(lock, fcntl.LOCK_EX)
         results = load() | {result.test: result for result in new}
         known = {test for suite in suites.values() for test in suite.tests}
         rows = [[field.name for field in fields(Result)]]
-        rows += [astuple(results[test]) for test in sorted(results) if test in known]
+        rows += [astuple(results[test]) for test in sorted(results) if new or test in known]
         replace_file(RESULTS, "# " + "".join("\t".join(map(str, row)) + "\n" for row in rows))
         replace_file(PAGE, page(suites, results))
     finally:
