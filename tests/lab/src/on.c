@@ -120,7 +120,7 @@ static void write_all(int fd, const char *data, size_t size)
 static int relay(int node, int input, const char *name)
 {
 	char data[WIRE_MAX];
-	uint32_t size, be;
+	uint32_t size = 0, be;
 
 	for (;;) {
 		struct pollfd p[] = { { .fd = node, .events = POLLIN },
