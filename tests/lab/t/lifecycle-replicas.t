@@ -62,19 +62,20 @@ is "the command connects them all" $? 0
 diag "$(cat "$FERRY_LAB_DIR/grow")"
 
 # The Primary loses the other replica during a removal, and keeps only the tiebreaker.
-quorum_losses() { grep -ac 'quorum( yes -> no )' "$FERRY_LAB_DIR/nodes/node1/console.log"; }
+on node1 'echo removal begins >/dev/kmsg'
+log_of_removal() { on node1 'dmesg | sed -n "/removal begins/,\$p" | grep .'; }
 inject node3 ferry disk-tag stop
 on -t 300 node3 'ferry disk remove vm1 sda --yes' >"$FERRY_LAB_DIR/remove" 2>&1 &
 removing=$!
 must "that disk is being removed" wait_until "that" 60 injected node3 ferry disk-tag
-lost=$(quorum_losses)
 cut_between node1 node2
 continue_helper node3 ferry
 wait $removing
 is "the removal succeeds" $? 0
 diag "$(cat "$FERRY_LAB_DIR/remove")"
 must "the guest still writes" witness_ticks vg0 5
-is "the Primary has never lost its quorum" "$(quorum_losses)" "$lost"
+ok "the Primary has lost the other replica" prints 'node2: conn\( Connected' log_of_removal
+none "it has never lost its quorum" matching 'quorum\( yes -> no' log_of_removal
 heal_between node1 node2
 must "the replicas connect again" wait_until "that" 90 redundant vm1
 ok "the quorum is on again" wait_until "that" 60 prints 'quorum\s+majority' \
