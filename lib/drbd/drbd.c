@@ -140,6 +140,17 @@ int drbd_show(const char *resource, struct ferry_deadline deadline, char **ret_t
 		   resource);
 }
 
+int drbd_get_size_option(const char *resource, int volume, struct ferry_deadline deadline,
+			 uint64_t *ret_bytes, struct ferry_error *err)
+{
+	g_autofree char *settings = NULL;
+	const int r = drbd_show(resource, deadline, &settings, err);
+
+	if (r == 0)
+		*ret_bytes = drbd_find_size_option(settings, volume);
+	return r;
+}
+
 int drbd_get_history(const struct drbd_state *state, const struct drbd_peer *peer,
 		     struct ferry_deadline deadline, char **ret_history, struct ferry_error *err)
 {

@@ -230,6 +230,13 @@ int drbd_resume_io(const struct drbd_state *state, struct ferry_deadline deadlin
 int drbd_show(const char *resource, struct ferry_deadline deadline, char **ret_text,
 	      struct ferry_error *err);
 
+/*
+ * Get the size in bytes to which the kernel limits VOLUME, or 0 if there is no limit. It is larger
+ * than the device if DRBD could not carry out a resize.
+ */
+int drbd_get_size_option(const char *resource, int volume, struct ferry_deadline deadline,
+			 uint64_t *ret_bytes, struct ferry_error *err);
+
 /* This node's history (generation.h), as kept for PEER. The caller frees it. */
 int drbd_get_history(const struct drbd_state *state, const struct drbd_peer *peer,
 		     struct ferry_deadline deadline, char **ret_history, struct ferry_error *err);

@@ -39,6 +39,18 @@ int drbd_find_minor(const char *events, int minor, char *ret_resource, size_t si
 	return -ENOENT;
 }
 
+uint64_t drbd_find_size_option(const char *settings, int volume)
+{
+	/* With DRBD 9, the volumes of the connections follow those of this host. */
+	g_autofree char *pattern = g_strdup_printf("^\\s*volume %d \\{\\n(?:(?!\\s*volume "
+						   ").*\\n)*?\\s*size\\s+([0-9]+)s;",
+						   volume);
+	g_auto(GStrv) parts =
+		g_regex_split_simple(pattern, settings, G_REGEX_MULTILINE | G_REGEX_RAW, 0);
+
+	return g_strv_length(parts) < 2 ? 0 : g_ascii_strtoull(parts[1], NULL, 10) * 512;
+}
+
 /*
  * Whether LINE is about a device of the resource. Depending on its version, DRBD writes "block
  * drbd0:", "drbd r0/0 drbd0:" or "drbd r0/0 drbd0 PEER:".

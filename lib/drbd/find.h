@@ -12,6 +12,9 @@
  */
 int drbd_find_minor(const char *events, int minor, char *ret_resource, size_t size);
 
+/* Returns the option "size" of VOLUME in SETTINGS, from drbd_show(), in bytes; 0 if it has none. */
+uint64_t drbd_find_size_option(const char *settings, int volume);
+
 /*
  * Outcome of the resource's last connection attempt, which DRBD reports only in the kernel LOG.
  * Source: drbd_try_connect(), prepare_listen_socket() and drbd_sync_handshake() in drbd_receiver.c.

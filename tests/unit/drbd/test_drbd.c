@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "lib/drbd/drbd.h"
+#include "lib/drbd/find.h"
 #include "lib/util/run.h"
 #include "tests/unit/wrap.h"
 
@@ -35,9 +36,32 @@ static void test_resource_of(void **state)
 	assert_string_equal(name, "r0");
 }
 
+static void test_size_option(void **state)
+{
+	static const char settings[] = "_this_host {\n"
+				       "    volume 0 {\n        disk none;\n    }\n"
+				       "    volume 1 {\n        disk {\n"
+				       "            size            \t4096s; # bytes\n"
+				       "        }\n    }\n"
+				       "    volume 10 {\n        disk {\n"
+				       "            size            \t0s; # bytes, default\n"
+				       "        }\n    }\n"
+				       "}\nconnection {\n"
+				       "    volume 0 {\n        disk {\n"
+				       "            c-fill-target   \t100s; # bytes, default\n"
+				       "        }\n    }\n}\n";
+
+	assert_int_equal(drbd_find_size_option(settings, 0), 0);
+	assert_int_equal(drbd_find_size_option(settings, 1), 4096 * 512);
+	assert_int_equal(drbd_find_size_option(settings, 10), 0);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = { cmocka_unit_test(test_resource_of) };
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_resource_of),
+		cmocka_unit_test(test_size_option),
+	};
 
 	return cmocka_run_group_tests_name("drbd", tests, NULL, NULL);
 }
