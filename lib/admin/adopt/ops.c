@@ -391,38 +391,55 @@ static int run_resize(struct json_object *args, struct json_object *reply,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct drbd_conf conf;
-	const int r = load_conf(args, deadline, &conf, err);
+	uint64_t limit;
+	int r = load_conf(args, deadline, &conf, err);
 
 	if (r < 0)
 		return r;
 	trace_event("resizing", "%s", conf.resource);
-	return RUN(deadline, NULL, err, "drbdadm", "resize", conf.resource);
+	r = RUN(deadline, NULL, err, "drbdadm", "resize", conf.resource);
+	if (r == 0)
+		r = drbd_get_size_option(conf.resource, conf.volumes[0], deadline, &limit, err);
+	if (r == 0)
+		json_add_u64(reply, "limit", limit);
+	return r;
 }
 
 const struct node_op adopt_op_resize = { "in-place-resize", run_resize };
 
 /*
- * Resize DRBD, and wait a while for MINOR to have BYTES. With DRBD 8.4 the peer does it. Here it
- * would wait for the guest's writes, and block the fence-peer handler if the link has just failed.
+ * Resize DRBD, wait for its first volume to have at least NEEDED bytes, and get that size. With
+ * DRBD 8.4 the peer does it. Here it would wait for the guest's writes, and block the fence-peer
+ * handler if the link has just failed.
  */
-static int resize(struct json_object *args, int minor, uint64_t bytes,
-		  struct ferry_deadline deadline, struct ferry_error *err)
+static int resize(struct json_object *args, const struct drbd_conf *conf, uint64_t needed,
+		  struct ferry_deadline deadline, uint64_t *ret_bytes, struct ferry_error *err)
 {
 	const char *peer = drbd_module_major() < 9 ? json_get_optional(args, "peer") : NULL;
+	json_auto struct json_object *reply = NULL;
 	struct ferry_deadline soon;
-	uint64_t present;
 	unsigned int block;
+	uint64_t limit;
 	int r;
 
 	if (peer && !name_valid(peer))
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid peer");
-	r = node_call(peer, &adopt_op_resize, args, deadline, NULL, err);
+	r = node_call(peer, &adopt_op_resize, args, deadline, &reply, err);
 	if (r < 0)
 		return r;
+	limit = (uint64_t)json_get_number(reply, "limit");
+	if (limit > 0 && limit < needed)
+		return error_set(err, OCF_ERR_CONFIGURED, ENOSPC,
+				 "%s has not grown; remove the option size from its configuration",
+				 conf->resource);
 	soon = deadline_min(deadline, GROWTH_TIMEOUT_MS);
-	do
-		r = drbd_device_limits(minor, &present, &block, err);
-	while (r == 0 && present < bytes && deadline_retry(soon, GROWTH_POLL_MS));
+	while ((r = drbd_device_limits(conf->minors[0], ret_bytes, &block, err)) == 0 &&
+	       *ret_bytes < needed)
+		if (!deadline_retry(soon, GROWTH_POLL_MS))
+			return error_fail(err, ETIMEDOUT,
+					  "%s has not grown; check its connection with drbdadm "
+					  "status, and run this again",
+					  conf->resource);
 	return r;
 }
 
@@ -450,19 +467,12 @@ static int run_reserve(struct json_object *args, struct json_object *reply,
 	r = drbd_device_limits(conf.minors[0], &old_bytes, &block, err);
 	if (r < 0)
 		return r;
-	r = resize(args, conf.minors[0], old_bytes + OWNER_AREA, deadline, err);
+	r = resize(args, &conf, old_bytes + OWNER_AREA, deadline, &bytes, err);
 	if (r < 0)
 		return r;
 	r = await_redundancy(conf.resource, deadline, err);
 	if (r < 0)
 		return r;
-	r = drbd_device_limits(conf.minors[0], &bytes, &block, err);
-	if (r < 0)
-		return r;
-	if (bytes < old_bytes + OWNER_AREA)
-		return error_set(err, OCF_ERR_CONFIGURED, ENOSPC,
-				 "%s has not grown; remove the option size from its configuration",
-				 conf.resource);
 	r = check_not_restarted(def->name, instance, err);
 	if (r < 0)
 		return r;

@@ -38,7 +38,7 @@ extern const struct node_op adopt_op_extend;
  */
 extern const struct node_op adopt_op_reserve;
 
-/* Resize DRBD. Only adopt_op_reserve calls this. */
+/* For adopt_op_reserve: resize DRBD. Replies with the "limit" of drbd_get_size_option(). */
 extern const struct node_op adopt_op_resize;
 
 /* On all nodes, the guest's last: adapt DRBD's configuration. Demotes unless "primary". */

@@ -11,6 +11,26 @@ wait_cluster_idle 120
 at=$(locate_resource db)
 to=$(peer_of "$at")
 
+limit="disk { size $(on "$at" 'cat /sys/block/drbd5/size')s; }"
+on_each "$DATA_NODES" "sed -i.old 's/meta-disk internal;/& $limit/' /etc/drbd.d/db.res"
+ferry "$at" adopt db --yes
+expect_result "a size that keeps DRBD from growing is named" 6 "remove the option size"
+on_each "$DATA_NODES" 'mv /etc/drbd.d/db.res.old /etc/drbd.d/db.res'
+
+# The link fails for a while. Two Primaries that noticed it would have a split brain.
+on_each "$DATA_NODES" 'drbdadm net-options --ping-timeout=300 --ko-count=0 db'
+inject "$to" ferry resizing stop
+on -t 300 "$at" 'ferry adopt db --yes' >"$FERRY_LAB_DIR/adopt" 2>&1 &
+must "DRBD is about to be resized" wait_until "that" 120 injected "$to" ferry resizing
+cut_link "$to" data
+continue_helper "$to" ferry
+wait $!
+heal_link "$to" data
+ok "the loss of the link is reported" prints 'check its connection' cat "$FERRY_LAB_DIR/adopt"
+must "the guest writes on" witness_ticks db 5 60
+must "the replicas are in sync" wait_until "that" 60 redundant db
+wait_cluster_idle 120
+
 since=$(now_ms)
 inject "$at" ferry checkpoint-stored kill
 ferry "$to" adopt db --yes
