@@ -20,7 +20,7 @@
 #define POLL_MS 2000
 #define QUERY_TIMEOUT_MS 30000
 #define IDLE_TIMEOUT_MS (3600 * 1000)
-#define MOVES_MAX 10 /* of the guest, between two slices */
+#define REFUSALS_MAX 10 /* of one slice, by nodes that have the wrong role */
 
 struct comparison {
 	const struct view *view;
@@ -53,22 +53,23 @@ static int await_idle(struct comparison *comparison, struct ferry_error *err)
 	return 0;
 }
 
-/* Choose the node that slice.h asks for or, if there is none, any node with a replica. */
+/* Choose the next node that has a replica. Only a node itself knows whether it may verify. */
 static int choose_node(struct comparison *comparison, struct ferry_error *err)
 {
 	view_auto struct view view = { 0 };
-	const char *chosen = NULL;
+	const char *chosen = NULL, *previous = NULL;
 	int r = view_load(&view, comparison->guest->id, VIEW_LIVE, comparison->deadline, err);
 
 	if (r < 0)
 		return r;
 	view_for_each_node (node, &view) {
 		struct json_object *drbd = state_replica(node, view.guest);
-		const bool needs_primary = json_get_number(drbd, "peers") > 1;
 
-		if (drbd && !json_get_bool(drbd, "tiebreaker") &&
-		    (!chosen || json_get_bool(drbd, "primary") == needs_primary))
+		if (!drbd || json_get_bool(drbd, "tiebreaker"))
+			continue;
+		if (!previous || g_str_equal(previous, comparison->node))
 			chosen = node->name;
+		previous = node->name;
 	}
 	if (!chosen)
 		return error_fail(err, ENOTCONN, "its DRBD resource is up on no node that answers");
@@ -82,16 +83,16 @@ static int call_replica(struct comparison *comparison, const struct node_op *op,
 			struct ferry_error *err)
 {
 	json_add_string(args, "resource", comparison->resource);
-	for (int moves = 0;; moves++) {
+	for (int refusals = 0;; refusals++) {
 		int r = await_idle(comparison, err);
 
-		if (r == 0 && (moves > 0 || !comparison->node[0]))
+		if (r == 0 && (refusals > 0 || !comparison->node[0]))
 			r = choose_node(comparison, err);
 		if (r < 0)
 			return r;
 		r = view_call(comparison->view, comparison->node, op, json_object_get(args),
 			      comparison->deadline, ret_reply, err);
-		if (r != -EREMOTE || moves == MOVES_MAX)
+		if (r != -EREMOTE || refusals == REFUSALS_MAX)
 			return r;
 		error_clear(err);
 	}

@@ -49,11 +49,20 @@ static int require_redundancy(const struct drbd_state *state, struct ferry_error
 	return error_fail(err, ENOTCONN, "DRBD resource %s: %s", state->resource, reason);
 }
 
-static bool is_right_node(const struct drbd_state *state)
+/* Returns -EREMOTE unless this is a node that slice.h asks for. */
+static int require_role(const struct drbd_state *state, struct ferry_error *err)
 {
 	const bool is_primary = state->role == DRBD_PRIMARY;
+	const bool has_primary_peer = drbd_any_peer_primary(state);
 
-	return is_primary == drbd_any_peer_primary(state) || is_primary == (state->npeers > 1);
+	if (is_primary && has_primary_peer)
+		return error_fail(err, EREMOTE, "DRBD resource %s is Primary on two nodes",
+				  state->resource);
+	if (state->npeers > 1 ? has_primary_peer : is_primary)
+		return error_fail(err, EREMOTE,
+				  "the Primary of %s has moved, or a node does not answer",
+				  state->resource);
+	return 0;
 }
 
 static int await_state(struct slice *slice, bool (*done)(const struct drbd_state *state, void *arg),
@@ -64,11 +73,9 @@ static int await_state(struct slice *slice, bool (*done)(const struct drbd_state
 	if (r < 0)
 		return r;
 	r = require_redundancy(&slice->state, err);
-	if (r == 0 && !is_right_node(&slice->state))
-		return error_fail(err, EREMOTE,
-				  "the Primary of %s has moved, or a node does not answer",
-				  slice->state.resource);
-	return r;
+	if (r < 0)
+		return r;
+	return require_role(&slice->state, err);
 }
 
 static int open_resource(struct slice *slice, struct json_object *args, struct ferry_error *err)
@@ -136,7 +143,13 @@ static int start_verification(const struct slice *slice, const struct drbd_volum
 	g_autofree char *number = g_strdup_printf("%d", volume->volume);
 	g_autofree char *peer = g_strdup_printf("%d", peer_id);
 	const char *end = slice->offset + slice->bytes >= slice->volume_bytes ? NULL : stop;
+	const struct drbd_state *state;
+	int r = drbd_watch_poll(slice->watch, &state, err);
 
+	if (r == 0)
+		r = require_role(state, err);
+	if (r < 0)
+		return r;
 	if (drbd_module_major() < 9)
 		return RUN(slice->deadline, NULL, err, drbd_setup_program(), "verify", minor, start,
 			   end);

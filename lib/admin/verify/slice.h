@@ -5,7 +5,7 @@
  * if another node must do it.
  *
  * Of more than two nodes, that is the Primary, because two Secondaries differ while a write is
- * under way. Of two, it is the Secondary. A Primary of DRBD 8.4 waits for its writes first, and
+ * under way. Of two, it is a Secondary. A Primary of DRBD 8.4 waits for its writes first, and
  * deadlocks with its fence-peer handler if the link has just failed.
  */
 #pragma once

@@ -162,6 +162,10 @@ for node in $DATA_NODES; do
 		degradation_is_listed '' "$node" 191 'Primary on two nodes outside a migration'
 done
 is "the guest runs on the source" "$(on "$to" "virsh domstate $VM" | head -n 1)" running
+# A Primary of DRBD 8.4 would deadlock if it began a verification just after the loss of its peer.
+ssh_up
+ferry "$to" verify --data $VM
+ok "the replicas are not compared meanwhile" prints 'is Primary on two nodes' echo "$output"
 on node3 "crm resource manage $VM" >/dev/null 2>&1
 wait_migrated "$at"
 ok "the guest migrates once it is managed" dual_single_primary $VM $RES "$at"
