@@ -18,7 +18,7 @@ struct event {
 	const char *kind, *object;
 	const char *name, *new_name, *conn_name, *connection, *replication, *suspended;
 	const char *role, *disk, *peer_disk, *client, *peer_client, *upper_pending, *established;
-	int64_t volume, minor, node_id, out_of_sync;
+	int64_t volume, minor, node_id, out_of_sync, size;
 };
 
 static const char *const role_names[] = {
@@ -108,6 +108,7 @@ static int parse_field(struct event *event, const char *key, const char *value,
 		{ "minor", &event->minor, MAX_MINOR },
 		{ "peer-node-id", &event->node_id, MAX_NODE_ID },
 		{ "out-of-sync", &event->out_of_sync, INT64_MAX },
+		{ "size", &event->size, INT64_MAX },
 	};
 
 	for (size_t i = 0; i < G_N_ELEMENTS(strings); i++)
@@ -240,6 +241,8 @@ static int feed_device(struct drbd_state *state, const struct event *event, bool
 	if (event->client)
 		vol->client = strcmp(event->client, "yes") == 0;
 	vol->drained = event->upper_pending && strcmp(event->upper_pending, "0") == 0;
+	if (event->size > 0)
+		vol->size_kib = (uint64_t)event->size;
 	if (event->minor >= 0)
 		vol->minor = (int)event->minor;
 	return 0;

@@ -44,6 +44,7 @@ struct drbd_volume {
 	enum drbd_disk disk;
 	bool client; /* intentionally diskless (a DRBD 9 tiebreaker) */
 	bool drained; /* no requests in flight (upper-pending:0) in the latest event */
+	uint64_t size_kib; /* as of the latest event that had one, else 0 */
 };
 
 struct drbd_peer_volume {

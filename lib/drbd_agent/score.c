@@ -120,7 +120,7 @@ static char *format_generation(const struct drbd_state *state, const char *histo
 	drbd_for_each_peer (peer, state)
 		if (!fence_peer_in_sync(peer))
 			g_string_append_printf(text, " %s=%" PRIu64, peer->name,
-					       drbd_peer_out_of_sync_kib(peer));
+					       fence_count_marks(state, peer));
 	return g_string_free(text, FALSE);
 }
 

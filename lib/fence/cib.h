@@ -14,7 +14,7 @@
 /*
  * This prefix and a DRBD resource's name form a node attribute. Its value, "GENERATION PEER=KIB
  * ...", has the node's data generation (lib/drbd/generation.h), and how much each peer is known to
- * lack.
+ * lack, as fence_count_marks() returns it.
  */
 #define FENCE_GENERATION_PREFIX "ferry-generation-"
 #define FENCE_ID_SIZE (2 * NAME_SIZE + 32)

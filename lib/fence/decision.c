@@ -90,10 +90,26 @@ struct fence_decision fence_decide(const struct fence_facts *facts)
 	return (struct fence_decision){ FENCE_WAIT, "the peer has not confirmed the ban yet" };
 }
 
+uint64_t fence_count_marks(const struct drbd_state *state, const struct drbd_peer *peer)
+{
+	drbd_for_each_volume (volume, state) {
+		const struct drbd_peer_volume *remote = drbd_peer_find_volume(peer, volume->volume);
+
+		if (remote && volume->size_kib > 0 && remote->out_of_sync_kib >= volume->size_kib)
+			return FENCE_MARKS_ALL;
+	}
+	return drbd_peer_out_of_sync_kib(peer);
+}
+
 unsigned int fence_compare_marks(struct fence_marks ours, struct fence_marks theirs)
 {
+	const uint64_t fewer = MIN(ours.for_primary, theirs.for_primary);
+
 	if (theirs.for_rival == 0)
 		return 0;
+	/* A full bitmap may have been filled for a resync, and hide any number of writes. */
+	if (fewer > 0 && MAX(ours.for_primary, theirs.for_primary) == FENCE_MARKS_ALL)
+		ours.for_primary = theirs.for_primary = fewer;
 	/* Each has a prefix of the same writes, so more blocks prove a longer prefix. */
 	if (ours.for_primary != theirs.for_primary)
 		return ours.for_primary < theirs.for_primary ? FENCE_RIVAL_NEWER : 0;

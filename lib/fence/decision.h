@@ -58,7 +58,10 @@ enum fence_flag {
 	FENCE_UNWATCHED = 1 << 12, /* the peer may have trusted a watchdog that was off here */
 };
 
-/* What one of two disconnected Secondaries has marked as out of sync, in KiB. */
+/* All blocks of some volume are marked. That need not come from writes, so it counts none. */
+#define FENCE_MARKS_ALL UINT64_MAX
+
+/* What one of two disconnected Secondaries has marked as out of sync: see fence_count_marks(). */
 struct fence_marks {
 	uint64_t for_rival;
 	uint64_t for_primary; /* nonzero if the lost Primary has written without its disk */
@@ -88,6 +91,9 @@ struct fence_decision {
 
 /* Returns what the fence-peer handler must do next, given FACTS. */
 struct fence_decision fence_decide(const struct fence_facts *facts);
+
+/* Returns the KiB that this node has marked as out of sync with PEER, or FENCE_MARKS_ALL. */
+uint64_t fence_count_marks(const struct drbd_state *state, const struct drbd_peer *peer);
 
 /*
  * Compare two Secondaries of the same data generation. Returns FENCE_RIVAL_NEWER, FENCE_RIVAL_TIED,

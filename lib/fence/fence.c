@@ -122,11 +122,18 @@ static int gather_facts(const struct view *view, struct progress *progress,
 	return r;
 }
 
+static void add_marks(uint64_t *sum, uint64_t kib)
+{
+	if (!g_uint64_checked_add(sum, *sum, kib))
+		*sum = FENCE_MARKS_ALL;
+}
+
 /* Compare the local marks with those in the WORDS of the generation attribute of RIVAL. */
 static unsigned int compare_marks(const struct view *view, const struct drbd_peer *rival,
 				  char *const words[])
 {
-	struct fence_marks ours = { .for_rival = drbd_peer_out_of_sync_kib(rival) }, theirs = { 0 };
+	struct fence_marks ours = { .for_rival = fence_count_marks(&view->drbd, rival) };
+	struct fence_marks theirs = { 0 };
 
 	for (size_t i = 0; words[i]; i++) {
 		g_auto(GStrv) pair = g_strsplit(words[i], "=", 2);
@@ -142,8 +149,8 @@ static unsigned int compare_marks(const struct view *view, const struct drbd_pee
 		drbd_for_each_peer (peer, &view->drbd) {
 			if (!g_str_equal(peer->name, pair[0]))
 				continue;
-			ours.for_primary += drbd_peer_out_of_sync_kib(peer);
-			theirs.for_primary += kib;
+			add_marks(&ours.for_primary, fence_count_marks(&view->drbd, peer));
+			add_marks(&theirs.for_primary, kib);
 		}
 	}
 	return fence_compare_marks(ours, theirs);

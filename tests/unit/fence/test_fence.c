@@ -476,6 +476,10 @@ static void test_marks(void **state)
 		{ { 64, 4 }, { 8, 8 }, FENCE_RIVAL_NEWER, 0 },
 		{ { 4, 4 }, { 4, 4 }, FENCE_RIVAL_TIED, FENCE_RIVAL_TIED },
 		{ { 8, 4 }, { 4, 4 }, FENCE_RIVAL_TIED, FENCE_RIVAL_TIED },
+		/* A full bitmap proves no write, but an empty one proves that there was none. */
+		{ { 4, FENCE_MARKS_ALL }, { 4, 4 }, FENCE_RIVAL_TIED, FENCE_RIVAL_TIED },
+		{ { 0, FENCE_MARKS_ALL }, { 4, 4 }, FENCE_RIVAL_NEWER, 0 },
+		{ { 4, 0 }, { 4, FENCE_MARKS_ALL }, FENCE_RIVAL_NEWER, 0 },
 	};
 
 	for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
@@ -484,6 +488,21 @@ static void test_marks(void **state)
 		assert_int_equal(fence_compare_marks(cases[i].second, cases[i].first),
 				 cases[i].of_second);
 	}
+}
+
+static void test_full_bitmap(void **state)
+{
+	struct drbd_state drbd;
+
+	drbd_state_init(&drbd, "r0");
+	feed(&drbd, "exists device name:r0 volume:0 minor:0 disk:UpToDate size:32728");
+	feed(&drbd, "exists device name:r0 volume:1 minor:1 disk:UpToDate size:4096");
+	feed(&drbd, "exists peer-device name:r0 peer-node-id:1 volume:0 out-of-sync:8192");
+	feed(&drbd, "exists peer-device name:r0 peer-node-id:1 volume:1 out-of-sync:4092");
+	assert_int_equal(fence_count_marks(&drbd, drbd.peers), 8192 + 4092);
+	feed(&drbd, "change device name:r0 volume:1 minor:1 quorum:no");
+	feed(&drbd, "change peer-device name:r0 peer-node-id:1 volume:1 out-of-sync:4096");
+	assert_int_equal(fence_count_marks(&drbd, drbd.peers), FENCE_MARKS_ALL);
 }
 
 int main(void)
@@ -497,6 +516,7 @@ int main(void)
 		cmocka_unit_test_prestate(test_pending_demotion, "2.1"),
 		cmocka_unit_test_prestate(test_pending_demotion, "3.0"),
 		cmocka_unit_test(test_marks),
+		cmocka_unit_test(test_full_bitmap),
 		cmocka_unit_test(test_ban),
 		cmocka_unit_test(test_indirect_parameters),
 		cmocka_unit_test(test_node_names),
