@@ -111,15 +111,15 @@ static int plan_isolation(struct repair *repair, struct side *side, struct ferry
 {
 	if (repair->sides.dispute != DISPUTE_NONE || (TASKS(repair, side) & TASK_VOLUMES))
 		return error_fail(err, EEXIST,
-				  "the stopped replica on %s has data that %s lacks; copy its "
+				  "the stopped replica on %s may have data that %s lacks; copy its "
 				  "volumes if you need that, and then delete them",
 				  side->name, repair->sides.source->name);
 	side->has_diverged = true;
-	repair_add_task(repair, side, 0, "keep it disconnected, because it has data that %s lacks",
+	repair_add_task(repair, side, 0,
+			"keep it disconnected, because it may have data that %s lacks",
 			repair->sides.source->name);
 	error_fail(&repair->obstacle, ENOTUNIQ,
-		   "split brain; once the replica on %s runs, run this again to choose a side",
-		   side->name);
+		   "possible split brain; once the replica on %s runs, run this again", side->name);
 	return 0;
 }
 
