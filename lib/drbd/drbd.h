@@ -130,6 +130,10 @@ int drbd_disconnect_peer(const char *resource, const struct drbd_peer *peer, boo
 int drbd_drop_connection(const char *resource, struct ferry_deadline deadline,
 			 struct ferry_error *err);
 
+/* Do that to end a handshake between different volumes, and log it. Another would end no better. */
+int drbd_drop_handshake(const char *resource, struct ferry_deadline deadline,
+			struct ferry_error *err);
+
 /*
  * With DRBD 9, end any handshake with a peer that has more volumes, and stay StandAlone. It would
  * repeat forever, and hold up the Primary's first write to each volume. Errors are only logged.
@@ -192,9 +196,12 @@ void drbd_resend_missed_writes(const struct drbd_state *state, struct ferry_dead
 /* Drop what the monitors have noted about the connections of a resource that goes down. */
 void drbd_forget_connections(const char *resource);
 
+#define DRBD_HANDSHAKE_STUCK 1
+
 /*
  * Detect and end a stall: see "Stalled resyncs" in doc/design/drbd9.md. With DRBD 8.4, end a resync
- * that only its target has finished, and a handshake that is stuck. Each monitor calls this.
+ * that only its target has finished, and return DRBD_HANDSHAKE_STUCK if drbd_drop_handshake() is
+ * due. Each monitor calls this.
  */
 int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_deadline deadline,
 				struct ferry_error *err);

@@ -91,9 +91,8 @@ int drbd_drop_connection(const char *resource, struct ferry_deadline deadline,
 		   drbd_snapshot_path(resource, path), "disconnect", "--force", resource);
 }
 
-/* It stays StandAlone, because another handshake would end in the same way. */
-static int drop_stuck_handshake(const char *resource, struct ferry_deadline deadline,
-				struct ferry_error *err)
+int drbd_drop_handshake(const char *resource, struct ferry_deadline deadline,
+			struct ferry_error *err)
 {
 	log_warning("%s has a volume that its peer lacks; disconnecting. See ferry status",
 		    resource);
@@ -137,7 +136,7 @@ void drbd_end_stuck_handshake(const struct drbd_state *state, struct ferry_deadl
 		    -ETIMEDOUT)
 		return;
 	if (drbd_module_major() == 8 && drbd_has_unmatched_volume(&later))
-		call_or_warn(drop_stuck_handshake, state->resource, deadline);
+		call_or_warn(drbd_drop_handshake, state->resource, deadline);
 	/* With DRBD 9, only the peer can know the cause, so the next monitor tries again. */
 	drbd_for_each_peer (peer, &later)
 		if (drbd_peer_is_in_handshake(peer)) {
@@ -376,7 +375,7 @@ int drbd_restart_stalled_resync(const struct drbd_state *state, struct ferry_dea
 	if (r <= 0)
 		return r;
 	if (drbd_module_major() == 8 && drbd_handshake_seems_stuck(state))
-		return drop_stuck_handshake(state->resource, deadline, err);
+		return DRBD_HANDSHAKE_STUCK;
 	if (drbd_module_major() != 8 && state->role == DRBD_PRIMARY)
 		return drbd_resync_neglected_peer(state, deadline, err);
 	return drbd_restart_connection(state->resource, peer, deadline, err);

@@ -105,6 +105,14 @@ bool drbd_agent_dual_monitor(const struct drbd_agent_opts *opts, const struct dr
 /* Record that allow-two-primaries is no longer set, as after a start or a stop. */
 void drbd_agent_dual_reset(const struct drbd_agent_opts *opts);
 
+/* handshake.c */
+
+/*
+ * Start a background process that ends a stuck handshake of DRBD 8.4, once the running actions have
+ * ended. Errors are only logged, because a later monitor tries again.
+ */
+void drbd_agent_end_handshake(const struct drbd_agent_opts *opts);
+
 /* monitor.c */
 
 /* Returns -EIO if a backing device has failed or was detached. */

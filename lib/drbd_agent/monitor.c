@@ -114,9 +114,10 @@ static void refresh_config_and_connection(const struct drbd_agent_opts *opts,
 		return;
 	drbd_reject_unknown_volumes(state, deadline);
 	drbd_resend_missed_writes(state, deadline);
-	if (!drbd_standalone(state) ||
-	    !fence_file_is_recent(opts->resource, FENCE_FILE_PLANNED, DISK_CHANGE_S))
-		call_or_warn(drbd_restart_stalled_resync, state, deadline);
+	if ((!drbd_standalone(state) ||
+	     !fence_file_is_recent(opts->resource, FENCE_FILE_PLANNED, DISK_CHANGE_S)) &&
+	    call_or_warn(drbd_restart_stalled_resync, state, deadline) == DRBD_HANDSHAKE_STUCK)
+		drbd_agent_end_handshake(opts);
 	call_or_warn(drbd_reconnect, state, deadline);
 }
 

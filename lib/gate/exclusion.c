@@ -7,6 +7,10 @@
 #include <signal.h>
 
 #include "lib/drbd/drbd.h"
+#include "lib/gate/device.h"
+#include "lib/gate/devmapper.h"
+#include "lib/gate/firmware.h"
+#include "lib/util/bounded.h"
 #include "lib/util/log.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
@@ -15,6 +19,7 @@
 
 static const struct statefile volumes_file = { STATEFILE_LOCK, ".volumes", name_valid };
 static const struct statefile changing_file = { STATEFILE_LOCK, ".changing", name_valid };
+static const struct statefile drained_file = { STATEFILE_LOCK, ".drained", name_valid };
 static const struct statefile export_file = { STATEFILE_LOCK, ".export", name_valid };
 
 int volumes_lock(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
@@ -49,6 +54,67 @@ int volumes_find_changing(const char *resource)
 										  : -1;
 }
 
+static int suspend_gate(void *name, void *reply, struct ferry_error *err)
+{
+	return devmapper_suspend(name, err);
+}
+
+/* A request that DRBD has lost would block the suspension for ever. A signal undoes it. */
+static int change_gate(struct gate_device *gate, bool suspend, struct ferry_deadline deadline,
+		       struct ferry_error *err)
+{
+	g_autofree char *what = g_strconcat("draining the I/O of ", gate->name, NULL);
+	struct gate_info info;
+	const int r = gate_get_info(gate, &info, err);
+
+	if (r < 0 || info.loaded || info.state != (suspend ? GATE_OPEN : GATE_OPEN_SUSPENDED))
+		return r;
+	if (suspend)
+		return bounded(what, suspend_gate, gate->name, NULL, 0, deadline, err);
+	return devmapper_swap(gate->name, err);
+}
+
+/* Suspend or resume the open gates. A failure does not keep it from the others. */
+static int change_gates(const char *resource, bool suspend, struct ferry_deadline deadline,
+			struct ferry_error *err)
+{
+	struct gate_set gates = { .count = 0 };
+	int r = gate_list(resource, &gates, err);
+
+	array_for_each (gate, gates.devices, gates.count) {
+		const int changed =
+			change_gate(gate, suspend, deadline_half(deadline), r < 0 ? NULL : err);
+
+		if (r == 0)
+			r = changed;
+	}
+	return r;
+}
+
+int volumes_drain(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	int r = statefile_write(&drained_file, resource, "", err);
+
+	if (r < 0)
+		return r;
+	/* The replicator does not write through the gate. */
+	if (drbd_module_major() == 8)
+		gate_replicator_stop(resource, deadline_half(deadline));
+	r = change_gates(resource, true, deadline, err);
+	if (r == 0)
+		trace_event("gates-drained", "%s", resource);
+	return r;
+}
+
+int volumes_resume(const char *resource, struct ferry_error *err)
+{
+	const int r = change_gates(resource, false, deadline_never(), err);
+
+	if (r < 0)
+		return r;
+	return statefile_remove(&drained_file, resource, err);
+}
+
 static int run_recovery(const char *resource, const char *request, struct ferry_deadline deadline)
 {
 	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
@@ -71,6 +137,8 @@ int volumes_share(const char *resource, struct ferry_deadline deadline)
 	g_autofree char *text = NULL;
 	const char *request;
 
+	if (fd >= 0 && statefile_exists(&drained_file, resource))
+		call_or_warn(volumes_resume, resource);
 	if (fd < 0 || statefile_read(&changing_file, resource, &text, NULL, NULL) < 0)
 		return fd;
 	request = strchr(text, '{');

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Mutual exclusion between the agents and an administrator's command that works on the volumes of
- * a DRBD resource. Unlike maintenance mode, it cannot outlast the command, and never prevents a
- * failover. See doc/design/disks.md.
+ * Mutual exclusion between the agents' actions and a process that works on the volumes of a DRBD
+ * resource, usually an administrator's command. Unlike maintenance mode, it cannot outlast that
+ * process, and never prevents a failover. See doc/design/disks.md.
  */
 #pragma once
 
@@ -12,8 +12,8 @@
 #include "lib/util/error.h"
 
 /*
- * In a command: make the agents wait, for a change that takes a few seconds at most. Returns a
- * descriptor for volumes_unlock(), or -errno.
+ * Outside an action: make the agents wait, for a change that normally takes a few seconds. Returns
+ * a descriptor for volumes_unlock(), or -errno.
  */
 int volumes_lock(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
 
@@ -24,6 +24,16 @@ int volumes_lock(const char *resource, struct ferry_deadline deadline, struct fe
 int volumes_begin_change(const char *resource, int volume, const char *recovery,
 			 struct ferry_error *err);
 int volumes_end_change(const char *resource, struct ferry_error *err);
+
+/*
+ * Under that lock: suspend the open gates, so that no request is in flight. With DRBD 8.4, also
+ * stop the firmware's replicator, which the gate's monitor restarts. Returns 0 or -errno.
+ * -ETIMEDOUT means that some gate has not drained, and the others are suspended.
+ */
+int volumes_drain(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Resume the gates, whatever volumes_drain() has returned. If the process dies, an action does. */
+int volumes_resume(const char *resource, struct ferry_error *err);
 
 /*
  * In an action that ends at DEADLINE: wait for such a change or its recovery, and keep others out.

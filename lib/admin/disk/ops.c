@@ -198,7 +198,7 @@ static int run_step(struct json_object *args, struct json_object *reply,
 
 const struct node_op disk_op_step = { "disk-step", run_step };
 
-/* Resume the gates. Remove a volume that was half added or removed, or finish extending them. */
+/* Remove a volume that was half added or removed, or finish extending the gates. */
 static int recover_volume(struct step_context *ctx, struct ferry_error *err)
 {
 	const struct disk_change *change = &ctx->change;
@@ -210,9 +210,6 @@ static int recover_volume(struct step_context *ctx, struct ferry_error *err)
 	if (r == 0)
 		r = step_refresh(ctx, err);
 	if (r < 0 || !g_str_equal(json_get_string(journal, "id"), change->id))
-		return r;
-	r = step_resume_gates(ctx, err);
-	if (r < 0)
 		return r;
 	if (change->action == DISK_GROW) {
 		r = step_require_idle(ctx, err);

@@ -7,9 +7,11 @@
 #include "lib/drbd/drbd.h"
 #include "lib/fence/decision.h"
 #include "lib/fence/file.h"
-#include "lib/gate/device.h"
-#include "lib/gate/devmapper.h"
+#include "lib/gate/exclusion.h"
 #include "lib/util/log.h"
+
+/* If the link has just failed, the writes in flight wait until the peer is fenced. */
+#define DRAIN_TIMEOUT_MS 300000
 
 bool step_is_redundant(const struct drbd_state *state, void *arg)
 {
@@ -82,44 +84,18 @@ static int separate_secondaries(struct step_context *ctx, struct ferry_error *er
 	return r;
 }
 
-/* Call CHANGE for each gate that is in STATE. A failure does not keep it from the others. */
-static int change_gates(const struct step_context *ctx, enum gate_state state,
-			int (*change)(const char *name, struct ferry_error *err),
-			struct ferry_error *err)
-{
-	struct gate_set gates = { .count = 0 };
-	int r = gate_list(ctx->change.resource, &gates, err);
-
-	array_for_each (gate, gates.devices, gates.count) {
-		struct gate_info info;
-		int changed = gate_get_info(gate, &info, r < 0 ? NULL : err);
-
-		if (changed == 0 && info.state == state && !info.loaded)
-			changed = change(gate->name, r < 0 ? NULL : err);
-		if (r == 0)
-			r = changed;
-	}
-	return r;
-}
-
-int step_resume_gates(const struct step_context *ctx, struct ferry_error *err)
-{
-	return change_gates(ctx, GATE_OPEN_SUSPENDED, devmapper_swap, err);
-}
-
 int step_run_drained(struct step_context *ctx,
 		     int (*change)(struct step_context *ctx, struct ferry_error *err),
 		     struct ferry_error *err)
 {
-	int resumed, r = change_gates(ctx, GATE_OPEN, devmapper_suspend, err);
+	const struct ferry_deadline deadline = deadline_min(ctx->deadline, DRAIN_TIMEOUT_MS);
+	int resumed, r = volumes_drain(ctx->change.resource, deadline, err);
 
-	if (r == 0) {
-		trace_event("gates-drained", "%s", ctx->change.resource);
+	if (r == 0)
 		r = step_refresh(ctx, err);
-	}
 	if (r == 0)
 		r = change(ctx, err);
-	resumed = step_resume_gates(ctx, r < 0 ? NULL : err);
+	resumed = volumes_resume(ctx->change.resource, r < 0 ? NULL : err);
 	return r < 0 ? r : resumed;
 }
 

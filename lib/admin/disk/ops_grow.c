@@ -10,7 +10,6 @@
 #include "lib/admin/replica/metadata.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/metadata.h"
-#include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
@@ -114,9 +113,6 @@ static int run_resize(struct step_context *ctx,
 
 	if (drbd_module_major() >= 9 || ctx->state.role != DRBD_PRIMARY)
 		return change(ctx, err);
-	/* The replicator does not write through the gate. */
-	if (ctx->change.volume == 0)
-		gate_replicator_stop(ctx->change.resource, ctx->deadline);
 	r = step_run_drained(ctx, change, err);
 	call_or_warn(start_replicator, ctx);
 	return r;

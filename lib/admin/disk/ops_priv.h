@@ -72,9 +72,6 @@ int step_run_drained(struct step_context *ctx,
 		     int (*change)(struct step_context *ctx, struct ferry_error *err),
 		     struct ferry_error *err);
 
-/* Resume the open gates that step_run_drained() has suspended. */
-int step_resume_gates(const struct step_context *ctx, struct ferry_error *err);
-
 /* Connect the peers that are StandAlone. */
 int step_reconnect(struct step_context *ctx, struct ferry_error *err);
 

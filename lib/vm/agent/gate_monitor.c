@@ -33,13 +33,14 @@ static bool disk_was_repromoted(const struct gate_opts *opts)
 }
 
 /*
- * Derive the OCF code from the tables of all gates. It is an error if only some are open. A command
- * is still adding, extending or removing the volume CHANGING (-1: none), so the others decide. It
- * may have suspended those too.
+ * Derive the OCF code from the tables of all gates. It is an error if only some are open. While the
+ * volumes are locked, the gates may be suspended, and a command may still be adding, extending or
+ * removing one of them, so that the others decide.
  */
-static int query_tables(const struct gate_opts *opts, int changing, int *ret_code,
+static int query_tables(const struct gate_opts *opts, bool is_locked, int *ret_code,
 			bool *ret_needs_resize, struct ferry_error *err)
 {
+	const int changing = is_locked ? volumes_find_changing(opts->resource) : -1;
 	struct gate_set gates = { .count = 0 };
 	unsigned int nopen = 0, nclosed = 0;
 	int r = gate_list(opts->resource, &gates, err);
@@ -58,7 +59,7 @@ static int query_tables(const struct gate_opts *opts, int changing, int *ret_cod
 		r = gate_get_info(&gates.devices[i], &info, err);
 		if (r < 0)
 			return r;
-		if (changing >= 0 && info.state == GATE_OPEN_SUSPENDED)
+		if (is_locked && info.state == GATE_OPEN_SUSPENDED)
 			info.state = GATE_OPEN;
 		code = gate_monitor_code(info.state);
 		if (is_changing && code != OCF_NOT_RUNNING && info.state != GATE_FOREIGN)
@@ -176,9 +177,7 @@ int gate_monitor(const struct gate_opts *opts, int *ret_code, struct ferry_error
 	struct migration_record record;
 	bool needs_resize, recent;
 	const bool released = was_released(opts, &recent);
-	const int changing =
-		volumes_fd == -EWOULDBLOCK ? volumes_find_changing(opts->resource) : -1;
-	int r = query_tables(opts, changing, ret_code, &needs_resize, err);
+	int r = query_tables(opts, volumes_fd == -EWOULDBLOCK, ret_code, &needs_resize, err);
 
 	if (opts->probe) {
 		if (r == 0)

@@ -100,3 +100,10 @@ fail_attach() {
 	is "another cannot attach it" $? 1
 	diag "$(cat "$FERRY_LAB_DIR/output")"
 }
+
+# delay_volume NODE VOLUME READ_MS FLUSH_MS: slow that logical volume of vm1 down
+delay_volume() {
+	on "$1" "set -e; modprobe dm-delay; table=\$(dmsetup table vg0-vm1--drbd$2); set -- \$table
+		echo \$1 \$2 delay \$4 \$5 $3 \$4 \$5 0 \$4 \$5 $4 | dmsetup load vg0-vm1--drbd$2
+		dmsetup resume vg0-vm1--drbd$2"
+}

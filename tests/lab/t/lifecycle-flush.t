@@ -10,10 +10,7 @@ test_lab lifecycle-flush
 	bail_out "the guest does not start"
 vg_watch
 
-# shellcheck disable=SC2016 # expanded on the node
-must "a flush takes a second" on node1 'modprobe dm-delay && dmsetup table vg0-vm1--drbd0 |
-	awk "{ print \$1, \$2, \"delay\", \$4, \$5, 0, \$4, \$5, 0, \$4, \$5, 1000 }" |
-	dmsetup load vg0-vm1--drbd0 && dmsetup resume vg0-vm1--drbd0'
+must "a flush takes a second" delay_volume node1 0 0 1000
 
 # The slow disk also delays DRBD's resumption after its handler, and a monitor may come just then.
 on -i node1 'cat >/root/interfere && setsid -f sh /root/interfere >/dev/null 2>&1' <<'END'
