@@ -74,12 +74,18 @@ int step_extend_devices(const struct step_context *ctx, bool apply, struct ferry
 static int resize_to(const struct step_context *ctx, uint64_t bytes, struct ferry_error *err)
 {
 	g_autofree char *size = g_strdup_printf("--size=%" PRIu64 "s", bytes / 512);
+	int r;
 
 	if (ctx->present == 0 || bytes < ctx->present)
 		return error_fail(err, ENXIO,
 				  "volume %u is down, or larger than expected; see ferry status",
 				  ctx->change.volume);
-	return step_drbdsetup(ctx, "resize", size, "--assume-clean", err);
+	r = step_drbdsetup(ctx, "resize", size, "--assume-clean", err);
+	if (r == 0 || drbd_module_major() >= 9 || ctx->state.role == DRBD_PRIMARY)
+		return r;
+	/* Without a connection, 8.4 refuses --assume-clean. So any zeros will be resynchronized. */
+	error_clear(err);
+	return step_drbdsetup(ctx, "resize", size, NULL, err);
 }
 
 static int resize_to_present(struct step_context *ctx, struct ferry_error *err)
@@ -211,35 +217,46 @@ static int resize(struct step_context *ctx, struct ferry_error *err)
 }
 
 /* If the link has just failed, a Primary of DRBD 8.4 grows, and then refuses its smaller peer. */
-static int follow_primary(const struct step_context *ctx, struct ferry_error *err)
+static int follow_primary(struct step_context *ctx, struct ferry_error *err)
 {
-	g_autofree char *size = g_strdup_printf("--size=%" PRIu64 "s", ctx->wanted / 512);
-
-	if (drbd_module_major() >= 9 || ctx->state.role == DRBD_PRIMARY ||
-	    ctx->present >= ctx->wanted || resize_to(ctx, ctx->wanted, NULL) == 0)
+	if (ctx->state.role == DRBD_PRIMARY || ctx->present == ctx->wanted)
 		return 0;
-	/* Without a connection, 8.4 refuses --assume-clean. So the zeros will be resynchronized. */
-	return step_drbdsetup(ctx, "resize", size, NULL, err);
+	return resize_to_wanted(ctx, err);
 }
 
 /*
- * DRBD 9 remembers a size that it could not apply, and grows when its peer returns. The resize
- * fails without a disk or during a resync, but in both cases no such size is pending.
+ * DRBD 9 remembers a size that it could not apply, and grows when its peer returns. Here the wanted
+ * size is the one from before the change.
  */
 static int withdraw_size(struct step_context *ctx, struct ferry_error *err)
 {
-	if (drbd_module_major() >= 9 && ctx->state.role == DRBD_PRIMARY)
-		resize_to(ctx, ctx->present, NULL);
+	const struct disk_change *change = &ctx->change;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	uint64_t limit;
+	int r;
+
+	/* A resize can fail although DRBD has taken the size, so only the result counts. */
+	if (ctx->present == ctx->wanted)
+		resize_to_wanted(ctx, &cause);
+	r = drbd_get_size_option(change->resource, (int)change->volume, ctx->deadline, &limit, err);
+	if (r < 0)
+		return r;
+	if (step_device_bytes(ctx->minor) > ctx->wanted)
+		return error_fail(err, EALREADY,
+				  "%s has grown meanwhile; to finish, leave out --abort",
+				  change->target);
+	if (limit > ctx->wanted)
+		return error_fail(err, EBUSY,
+				  "DRBD would still grow %s; run this again when no resync is "
+				  "running. %s",
+				  change->target, cause.text);
 	return 0;
 }
 
 static int await_size(struct step_context *ctx, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = deadline_min(ctx->deadline, STEP_SETTLE_MS);
-	const int r = follow_primary(ctx, err);
 
-	if (r < 0)
-		return r;
 	while (!ctx->conf.is_tiebreaker && step_device_bytes(ctx->minor) != ctx->wanted)
 		if (!deadline_retry(deadline, STEP_POLL_MS))
 			return error_fail(err, ETIMEDOUT,
@@ -265,7 +282,8 @@ const struct node_step disk_grow_steps[] = {
 	{ "zero", .run = zero },
 	{ "size", .run = write_size },
 	{ "resize", .run = resize, .is_atomic = true },
-	{ "withdraw-size", .run = withdraw_size },
+	{ "follow", .run = follow_primary, .is_atomic = true },
+	{ "withdraw-size", .run = withdraw_size, .is_atomic = true },
 	{ "await-size", .run = await_size },
 	{ "gates", .run = extend_gates, .is_atomic = true },
 	{ 0 },

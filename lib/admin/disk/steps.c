@@ -263,8 +263,10 @@ static int write_size(void *data, struct ferry_error *err)
 
 static int resize(void *data, struct ferry_error *err)
 {
-	const int r = disk_call_all(data, "resize", true, NULL, err);
+	int r = disk_call_all(data, "resize", true, NULL, err);
 
+	if (r == 0 && !has_drbd9(data))
+		r = disk_call_all(data, "follow", true, NULL, err);
 	if (r < 0)
 		return r;
 	return disk_call_all(data, "await-size", true, NULL, err);
@@ -370,7 +372,7 @@ static int undo_size(struct disk_job *job, struct ferry_error *err)
 		return error_fail(err, EROFS,
 				  "only a Primary knows the size of %s; see ferry status",
 				  job->change.target);
-	r = disk_call(job, job->nodes, "withdraw-size", NULL, err);
+	r = has_drbd9(job) ? disk_call(job, job->nodes, "withdraw-size", NULL, err) : 0;
 	if (r < 0)
 		return r;
 	if (job->change.uneven)

@@ -50,13 +50,18 @@ heal_and_finish() {
 grow_until_resize 20M
 cut_link node2 data
 go_on
+# For the next connection: without writes, a Primary of 8.4 is then the last to notice its loss.
+has_drbd9 || on node1 'drbdadm net-options --ping-int=120 vm1'
 heal_and_finish 20M
 
 # None is, so the Primary is resized before it notices the loss.
 grow_until_resize 24M
 on node1 'virsh -q suspend vm1' >/dev/null
 cut_link node2 data
+has_drbd9 || must "24M: only the Secondary notices" \
+	wait_until "that" 60 prints WFConnection on node2 'drbdadm cstate vm1'
 go_on
+has_drbd9 || is "24M: each node has grown alone" "$(sizes)" "$(in_file) $(in_file)"
 on node1 'virsh -q resume vm1' >/dev/null
 heal_and_finish 24M
 
@@ -64,6 +69,16 @@ grow_until_resize 32M
 lose_power node2
 must "the Primary writes alone" is_alone
 go_on
+if has_drbd9; then
+	on -i node1 'cat >/root/refuse && chmod +x /root/refuse && cp /usr/sbin/drbdsetup /root &&
+		mount --bind /root/refuse /usr/sbin/drbdsetup' <<-'END'
+		#!/bin/sh
+		[ "$1" != resize ] && exec /root/drbdsetup "$@"
+	END
+	ferry node1 disk grow vm1 vda 32M --abort
+	expect_result "an abort fails while DRBD keeps the new size" 1 'would still grow vda'
+	on node1 'umount /usr/sbin/drbdsetup'
+fi
 succeeds "the command is undone" node1 disk grow vm1 vda 32M --abort
 must "the peer rejoins" replicas_rejoin node2
 agree
