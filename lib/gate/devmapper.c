@@ -35,6 +35,7 @@
 	X(dm_task_set_cookie) \
 	X(dm_task_set_name) \
 	X(dm_task_set_uuid) \
+	X(dm_task_skip_lockfs) \
 	X(dm_task_update_nodes) \
 	X(dm_udev_set_sync_support) \
 	X(dm_udev_wait)
@@ -242,6 +243,19 @@ int devmapper_clear(const char *name, struct ferry_error *err)
 int devmapper_suspend(const char *name, struct ferry_error *err)
 {
 	return change(DM_DEVICE_SUSPEND, name, NULL, NULL, err);
+}
+
+int devmapper_drain(const char *name, struct ferry_error *err)
+{
+	ferry_cleanup(task_cleanup) struct dm_task *task = NULL;
+	const int r = task_create(DM_DEVICE_SUSPEND, name, &task, err);
+
+	if (r < 0)
+		return r;
+	api.dm_task_skip_lockfs(task);
+	if (api.dm_task_run(task))
+		return 0;
+	return task_error(DM_DEVICE_SUSPEND, name, api.dm_task_get_errno(task), err);
 }
 
 int devmapper_resume(const char *name, struct ferry_error *err)

@@ -47,6 +47,9 @@ int devmapper_suspend(const char *name, struct ferry_error *err);
 int devmapper_resume(const char *name, struct ferry_error *err);
 int devmapper_remove(const char *name, struct ferry_error *err);
 
+/* devmapper_suspend() without writing the page cache first, which no signal could interrupt. */
+int devmapper_drain(const char *name, struct ferry_error *err);
+
 /*
  * devmapper_resume() for a device that is in /dev/mapper already. It does not wait for udev, whose
  * queue may be long. Like every resume with an inactive table, it first suspends the device, and

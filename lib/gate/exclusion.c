@@ -56,7 +56,7 @@ int volumes_find_changing(const char *resource)
 
 static int suspend_gate(void *name, void *reply, struct ferry_error *err)
 {
-	return devmapper_suspend(name, err);
+	return devmapper_drain(name, err);
 }
 
 /* A request that DRBD has lost would block the suspension for ever. A signal undoes it. */
