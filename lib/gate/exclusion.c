@@ -99,7 +99,7 @@ int volumes_drain(const char *resource, struct ferry_deadline deadline, struct f
 		return r;
 	/* The replicator does not write through the gate. */
 	if (drbd_module_major() == 8)
-		gate_replicator_stop(resource, deadline_half(deadline));
+		gate_replicator_interrupt(resource, deadline_half(deadline));
 	r = change_gates(resource, true, deadline, err);
 	if (r == 0)
 		trace_event("gates-drained", "%s", resource);

@@ -27,7 +27,7 @@ int volumes_end_change(const char *resource, struct ferry_error *err);
 
 /*
  * Under that lock: suspend the open gates, so that no request is in flight. With DRBD 8.4, also
- * stop the firmware's replicator, which the gate's monitor restarts. Returns 0 or -errno.
+ * interrupt the firmware's replicator, which the gate's monitor restarts. Returns 0 or -errno.
  * -ETIMEDOUT means that some gate has not drained, and the others are suspended.
  */
 int volumes_drain(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);

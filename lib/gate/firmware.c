@@ -392,3 +392,13 @@ void gate_replicator_stop(const char *resource, struct ferry_deadline deadline)
 		log_warning("%s: cannot stop the firmware replicator: %s", resource, cause.text);
 	make_last_copy(resource, deadline_half(deadline));
 }
+
+void gate_replicator_interrupt(const char *resource, struct ferry_deadline deadline)
+{
+	g_autofree char *note = NULL;
+	const int r = statefile_read(&pending_file, resource, &note, NULL, NULL);
+
+	gate_replicator_stop(resource, deadline);
+	if (r == 0)
+		call_or_warn(statefile_write, &pending_file, resource, note);
+}

@@ -75,3 +75,6 @@ bool gate_replicator_is_running(const char *resource);
  * keeps a copy on this node.
  */
 void gate_replicator_stop(const char *resource, struct ferry_deadline deadline);
+
+/* Likewise, but the files stay pending, because the guest runs on and may end at any time. */
+void gate_replicator_interrupt(const char *resource, struct ferry_deadline deadline);

@@ -67,7 +67,7 @@ const struct disk_place *step_find_place(const struct step_context *ctx, struct 
 /* On a Primary of DRBD 9 with an Outdated peer: make the next connection begin with a resync. */
 int step_require_resync(const struct step_context *ctx, struct ferry_error *err);
 
-/* In an atomic step: suspend the open gates, refresh CTX, call CHANGE, and resume them. */
+/* In an atomic step: call volumes_drain(), refresh CTX, call CHANGE, and resume the gates. */
 int step_run_drained(struct step_context *ctx,
 		     int (*change)(struct step_context *ctx, struct ferry_error *err),
 		     struct ferry_error *err);

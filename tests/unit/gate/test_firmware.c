@@ -34,6 +34,7 @@ static const struct firmware_source source = { UUID, { "vars", "missing/tpm" } }
 static enum gate_state gate_state;
 static char flushed[64];
 static int replicators;
+static bool is_pending;
 
 WRAP(int, gate_get_info, const struct gate_device *gate, struct gate_info *ret_info,
      struct ferry_error *err)
@@ -89,6 +90,7 @@ WRAP(int, statefile_write_json, const struct statefile *file, const char *key,
 
 WRAP(int, statefile_remove, const struct statefile *file, const char *key, struct ferry_error *err)
 {
+	is_pending = false;
 	return 0;
 }
 
@@ -322,7 +324,16 @@ WRAP(int, statefile_read, const struct statefile *file, const char *key, char **
 WRAP(int, statefile_write, const struct statefile *file, const char *key, const char *text,
      struct ferry_error *err)
 {
-	return -EIO;
+	is_pending = g_str_has_suffix(file->dir, "/firmware");
+	return is_pending ? 0 : -EIO;
+}
+
+static void test_files_stay_pending_under_a_running_guest(void **state)
+{
+	gate_replicator_interrupt("r0", deadline_in(60000));
+	assert_true(is_pending);
+	gate_replicator_stop("r0", deadline_in(60000));
+	assert_false(is_pending);
 }
 
 static void test_record_is_found_before_relocation(void **state)
@@ -376,6 +387,7 @@ int main(void)
 		cmocka_unit_test(test_replaced_file_is_kept),
 		cmocka_unit_test(test_each_unsaved_copy_is_kept),
 		cmocka_unit_test(test_replicator_starts_without_pending_file),
+		cmocka_unit_test(test_files_stay_pending_under_a_running_guest),
 		cmocka_unit_test(test_interrupted_relocation),
 		cmocka_unit_test(test_old_area_is_erased_unless_in_use),
 		cmocka_unit_test(test_revocation_spares_guest_data),
