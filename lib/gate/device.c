@@ -17,6 +17,8 @@
 #define UUID_PREFIX "FERRY-"
 #define DM_NAME_MAX 127 /* DM_NAME_LEN in linux/dm-ioctl.h, less the NUL */
 
+const struct statefile gate_drain_file = { STATEFILE_LOCK, ".drained", name_valid };
+
 int gate_device_name(const char *resource, int volume, char *ret_name, size_t size)
 {
 	ferry_autofree char *name = g_strdup_printf(PREFIX "%s-%d", resource, volume);
@@ -93,6 +95,14 @@ static enum gate_state classify(const struct gate_device *gate,
 	return info->suspended ? GATE_OPEN_SUSPENDED : GATE_OPEN;
 }
 
+static bool is_drained(const struct gate_device *gate)
+{
+	const char *name = gate->name + strlen(PREFIX);
+	g_autofree char *resource = g_strndup(name, (size_t)(strrchr(name, '-') - name));
+
+	return statefile_exists(&gate_drain_file, resource);
+}
+
 static int query(const struct gate_device *gate, struct gate_info *ret_info,
 		 struct ferry_error *err)
 {
@@ -109,6 +119,8 @@ static int query(const struct gate_device *gate, struct gate_info *ret_info,
 		.own_minor = status.minor,
 	};
 	ret_info->state = classify(gate, &status, ret_info);
+	if (ret_info->state == GATE_OPEN_SUSPENDED && is_drained(gate))
+		ret_info->state = GATE_OPEN;
 	return 0;
 }
 
@@ -119,9 +131,11 @@ int gate_get_info(const struct gate_device *gate, struct gate_info *ret_info,
 
 	/*
 	 * A closed gate looks open or foreign if its empty loop device has vanished, because
-	 * another process has replaced the table during the query. Ask again in that case.
+	 * another process has replaced the table during the query. Likewise, a drain may just have
+	 * ended. Ask again in those cases.
 	 */
-	if (r == 0 && (ret_info->major == LOOP_MAJOR || ret_info->state == GATE_FOREIGN))
+	if (r == 0 && (ret_info->major == LOOP_MAJOR || ret_info->state == GATE_FOREIGN ||
+		       ret_info->state == GATE_OPEN_SUSPENDED))
 		return query(gate, ret_info, err);
 	return r;
 }

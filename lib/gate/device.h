@@ -20,6 +20,7 @@
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 #include "lib/util/ids.h"
+#include "lib/util/statefile.h"
 
 /* The cipher, key and IV offset of a closed "crypt" table. Source: dm-crypt.rst. */
 #define GATE_NO_CIPHER "cipher_null-ecb - 0"
@@ -50,6 +51,12 @@ struct gate_info {
 	unsigned int own_major, own_minor; /* of the gate itself */
 	char reason[128]; /* explains GATE_FOREIGN */
 };
+
+/*
+ * Exists for a resource from volumes_drain() until volumes_resume(). Its guest then only sees slow
+ * I/O, so the state of a gate that is open and suspended is GATE_OPEN.
+ */
+extern const struct statefile gate_drain_file;
 
 /* Returns -ENAMETOOLONG if the name exceeds SIZE or device-mapper's limit. */
 int gate_device_name(const char *resource, int volume, char *ret_name, size_t size);

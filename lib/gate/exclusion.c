@@ -19,7 +19,6 @@
 
 static const struct statefile volumes_file = { STATEFILE_LOCK, ".volumes", name_valid };
 static const struct statefile changing_file = { STATEFILE_LOCK, ".changing", name_valid };
-static const struct statefile drained_file = { STATEFILE_LOCK, ".drained", name_valid };
 static const struct statefile export_file = { STATEFILE_LOCK, ".export", name_valid };
 
 int volumes_lock(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
@@ -67,7 +66,7 @@ static int change_gate(struct gate_device *gate, bool suspend, struct ferry_dead
 	struct gate_info info;
 	const int r = gate_get_info(gate, &info, err);
 
-	if (r < 0 || info.loaded || info.state != (suspend ? GATE_OPEN : GATE_OPEN_SUSPENDED))
+	if (r < 0 || info.state != GATE_OPEN || info.suspended == suspend)
 		return r;
 	if (suspend)
 		return bounded(what, suspend_gate, gate->name, NULL, 0, deadline, err);
@@ -93,7 +92,7 @@ static int change_gates(const char *resource, bool suspend, struct ferry_deadlin
 
 int volumes_drain(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	int r = statefile_write(&drained_file, resource, "", err);
+	int r = statefile_write(&gate_drain_file, resource, "", err);
 
 	if (r < 0)
 		return r;
@@ -112,7 +111,7 @@ int volumes_resume(const char *resource, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	return statefile_remove(&drained_file, resource, err);
+	return statefile_remove(&gate_drain_file, resource, err);
 }
 
 static int run_recovery(const char *resource, const char *request, struct ferry_deadline deadline)
@@ -137,7 +136,7 @@ int volumes_share(const char *resource, struct ferry_deadline deadline)
 	g_autofree char *text = NULL;
 	const char *request;
 
-	if (fd >= 0 && statefile_exists(&drained_file, resource))
+	if (fd >= 0 && statefile_exists(&gate_drain_file, resource))
 		call_or_warn(volumes_resume, resource);
 	if (fd < 0 || statefile_read(&changing_file, resource, &text, NULL, NULL) < 0)
 		return fd;

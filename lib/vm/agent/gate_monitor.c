@@ -33,14 +33,12 @@ static bool disk_was_repromoted(const struct gate_opts *opts)
 }
 
 /*
- * Derive the OCF code from the tables of all gates. It is an error if only some are open. While the
- * volumes are locked, the gates may be suspended, and a command may still be adding, extending or
- * removing one of them, so that the others decide.
+ * Derive the OCF code from the tables of all gates. It is an error if only some are open. A command
+ * is still adding, extending or removing the volume CHANGING (-1: none), so the others decide.
  */
-static int query_tables(const struct gate_opts *opts, bool is_locked, int *ret_code,
+static int query_tables(const struct gate_opts *opts, int changing, int *ret_code,
 			bool *ret_needs_resize, struct ferry_error *err)
 {
-	const int changing = is_locked ? volumes_find_changing(opts->resource) : -1;
 	struct gate_set gates = { .count = 0 };
 	unsigned int nopen = 0, nclosed = 0;
 	int r = gate_list(opts->resource, &gates, err);
@@ -59,8 +57,6 @@ static int query_tables(const struct gate_opts *opts, bool is_locked, int *ret_c
 		r = gate_get_info(&gates.devices[i], &info, err);
 		if (r < 0)
 			return r;
-		if (is_locked && info.state == GATE_OPEN_SUSPENDED)
-			info.state = GATE_OPEN;
 		code = gate_monitor_code(info.state);
 		if (is_changing && code != OCF_NOT_RUNNING && info.state != GATE_FOREIGN)
 			continue;
@@ -177,7 +173,9 @@ int gate_monitor(const struct gate_opts *opts, int *ret_code, struct ferry_error
 	struct migration_record record;
 	bool needs_resize, recent;
 	const bool released = was_released(opts, &recent);
-	int r = query_tables(opts, volumes_fd == -EWOULDBLOCK, ret_code, &needs_resize, err);
+	const bool is_locked = volumes_fd == -EWOULDBLOCK;
+	const int changing = is_locked ? volumes_find_changing(opts->resource) : -1;
+	int r = query_tables(opts, changing, ret_code, &needs_resize, err);
 
 	if (opts->probe) {
 		if (r == 0)
@@ -189,8 +187,8 @@ int gate_monitor(const struct gate_opts *opts, int *ret_code, struct ferry_error
 			resize_gates(opts, ret_code, err);
 		if (opts->domain && *ret_code == OCF_SUCCESS)
 			check_blocked_migration(opts, ret_code, err);
-		/* A resize stops the replicator, even if the resize then fails. */
-		if (opts->domain)
+		/* A resize stops the replicator, even if it then fails, and so does a drain. */
+		if (opts->domain && !is_locked)
 			check_replicator(opts, ret_code, err);
 		return 0;
 	}
