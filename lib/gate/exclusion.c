@@ -92,13 +92,14 @@ static int change_gates(const char *resource, bool suspend, struct ferry_deadlin
 
 int volumes_drain(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	int r = statefile_write(&gate_drain_file, resource, "", err);
+	int r;
 
+	/* The replicator bypasses the gate. A drain that was killed has interrupted it already. */
+	if (drbd_module_major() == 8 && !statefile_exists(&gate_drain_file, resource))
+		gate_replicator_interrupt(resource, deadline_half(deadline));
+	r = statefile_write(&gate_drain_file, resource, "", err);
 	if (r < 0)
 		return r;
-	/* The replicator does not write through the gate. */
-	if (drbd_module_major() == 8)
-		gate_replicator_interrupt(resource, deadline_half(deadline));
 	r = change_gates(resource, true, deadline, err);
 	if (r == 0)
 		trace_event("gates-drained", "%s", resource);
@@ -108,10 +109,10 @@ int volumes_drain(const char *resource, struct ferry_deadline deadline, struct f
 int volumes_resume(const char *resource, struct ferry_error *err)
 {
 	const int r = change_gates(resource, false, deadline_never(), err);
+	/* After a failure too, so that the gate's monitor fails and Pacemaker recovers it. */
+	const int removed = statefile_remove(&gate_drain_file, resource, r < 0 ? NULL : err);
 
-	if (r < 0)
-		return r;
-	return statefile_remove(&gate_drain_file, resource, err);
+	return r < 0 ? r : removed;
 }
 
 static int run_recovery(const char *resource, const char *request, struct ferry_deadline deadline)

@@ -19,6 +19,7 @@
 
 #define DIRECT_IO_ALIGNMENT 4096
 #define SNAPSHOT_TRIES 100
+#define DRAIN_POLL_MS 50
 #define LAST_COPY_TIMEOUT_MS 10000
 
 static const struct statefile lock_file = { STATEFILE_LOCK, ".firmware", name_valid };
@@ -100,7 +101,10 @@ static int replica_read(struct replica *replica, const char *resource, struct fe
 	int r;
 
 	gate_device_name(resource, 0, gate.name, sizeof gate.name);
-	r = gate_get_info(&gate, &info, err);
+	/* A drain holds this I/O back too, although it does not pass the gate. */
+	while ((r = gate_get_info(&gate, &info, err)) == 0 && info.state == GATE_OPEN &&
+	       info.suspended)
+		deadline_sleep(deadline_never(), DRAIN_POLL_MS);
 	if (r < 0)
 		return r;
 	if (info.state != GATE_OPEN || blockdev_path(info.major, info.minor, path, sizeof path) < 0)
@@ -399,6 +403,7 @@ void gate_replicator_interrupt(const char *resource, struct ferry_deadline deadl
 	const int r = statefile_read(&pending_file, resource, &note, NULL, NULL);
 
 	gate_replicator_stop(resource, deadline);
-	if (r == 0)
+	/* Behind a gate that was closed meanwhile, the files can become older than the replica. */
+	if (r == 0 && gate_resource_state(resource) == GATE_OPEN)
 		call_or_warn(statefile_write, &pending_file, resource, note);
 }

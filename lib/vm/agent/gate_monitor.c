@@ -183,7 +183,7 @@ int gate_monitor(const struct gate_opts *opts, int *ret_code, struct ferry_error
 		return r;
 	}
 	if (r == 0 && *ret_code == OCF_SUCCESS) {
-		if (needs_resize && !released)
+		if (needs_resize && !released && !is_locked)
 			resize_gates(opts, ret_code, err);
 		if (opts->domain && *ret_code == OCF_SUCCESS)
 			check_blocked_migration(opts, ret_code, err);

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/gate/device.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/json.h"
 #include "lib/util/log.h"
@@ -206,6 +207,9 @@ int migration_check_volumes(const char *domain, const char *resource, struct fer
 {
 	json_auto struct json_object *journal = NULL;
 
+	if (statefile_exists(&gate_drain_file, resource))
+		return error_fail(err, EBUSY,
+				  "%s cannot migrate while its I/O is drained; try again", domain);
 	if (statefile_read_json(&vm_disk_journal, domain, &journal, NULL) < 0 ||
 	    !json_get_bool(journal, "uneven") ||
 	    g_strcmp0(json_get_string(journal, "resource"), resource) != 0)

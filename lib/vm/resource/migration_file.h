@@ -86,5 +86,8 @@ bool vm_cross_has_left(const char *domain);
 /* The journal of ferry disk (lib/admin/disk/change.h). Each of the guest's nodes has a copy. */
 extern const struct statefile vm_disk_journal;
 
-/* -EBUSY if that says that the nodes may have different volumes of RESOURCE. Otherwise 0. */
+/*
+ * -EBUSY if that says that the nodes may have different volumes of RESOURCE, or during a drain of
+ * its gates. Otherwise 0.
+ */
 int migration_check_volumes(const char *domain, const char *resource, struct ferry_error *err);

@@ -328,11 +328,18 @@ WRAP(int, statefile_write, const struct statefile *file, const char *key, const 
 	return is_pending ? 0 : -EIO;
 }
 
+WRAP(int, gate_resource_state, const char *resource)
+{
+	return gate_state;
+}
+
 static void test_files_stay_pending_under_a_running_guest(void **state)
 {
+	gate_state = GATE_OPEN;
 	gate_replicator_interrupt("r0", deadline_in(60000));
 	assert_true(is_pending);
-	gate_replicator_stop("r0", deadline_in(60000));
+	gate_state = GATE_CLOSED;
+	gate_replicator_interrupt("r0", deadline_in(60000));
 	assert_false(is_pending);
 }
 
