@@ -74,10 +74,10 @@ void drbd_agent_report_shared_generation(const struct drbd_agent_opts *opts,
 
 /*
  * Before a promotion that must begin a generation, disconnect from the other Secondary until the
- * next monitor, and update STATE.
+ * next monitor, and update STATE. If *RET_LOCK is set, the caller closes it after the promotion.
  */
 int drbd_agent_prepare_generation(const struct drbd_agent_opts *opts, struct drbd_state *state,
-				  struct ferry_error *err);
+				  int *ret_lock, struct ferry_error *err);
 
 /*
  * On a new Primary, begin the generation that DRBD 9 may omit. STATE has all peers. Returns

@@ -106,6 +106,7 @@ static int wait_for_peer_demotion(const struct drbd_agent_opts *opts, struct drb
 static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 		   struct ferry_error *err)
 {
+	ferry_autoclose int vouch = -1;
 	struct drbd_state state;
 	char text[200];
 	int r = drbd_watch_until(watch, NULL, NULL, opts->deadline, &state, err);
@@ -145,7 +146,7 @@ static int promote(const struct drbd_agent_opts *opts, struct drbd_watch *watch,
 				  "wait for the resync, or promote the other node",
 				  opts->resource, text);
 	}
-	r = drbd_agent_prepare_generation(opts, &state, err);
+	r = drbd_agent_prepare_generation(opts, &state, &vouch, err);
 	if (r < 0)
 		return r;
 	r = drbd_primary(&state, opts->deadline, err);

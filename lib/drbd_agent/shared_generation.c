@@ -10,6 +10,8 @@
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/generation.h"
 #include "lib/drbd_agent/actions_priv.h"
+#include "lib/fence/decision.h"
+#include "lib/fence/file.h"
 #include "lib/util/log.h"
 
 /*
@@ -98,7 +100,7 @@ static int needs_generation(const struct drbd_agent_opts *opts, const struct drb
 
 /* Between Secondaries, a disconnection outdates neither. */
 int drbd_agent_prepare_generation(const struct drbd_agent_opts *opts, struct drbd_state *state,
-				  struct ferry_error *err)
+				  int *ret_lock, struct ferry_error *err)
 {
 	const struct drbd_peer *connected = NULL;
 	int r;
@@ -112,6 +114,12 @@ int drbd_agent_prepare_generation(const struct drbd_agent_opts *opts, struct drb
 	r = needs_generation(opts, state, err);
 	if (r <= 0)
 		return r;
+	/* Its published marks may be from before the resync that has just ended. */
+	if (drbd_all_uptodate(state) && fence_peer_in_sync(connected)) {
+		*ret_lock = fence_file_vouch_for(opts->resource, connected, opts->deadline, err);
+		if (*ret_lock < 0)
+			return *ret_lock;
+	}
 	r = drbd_disconnect_briefly(opts->resource, connected, opts->deadline, err);
 	if (r == 0)
 		r = drbd_make_standalone(opts->resource, connected, opts->deadline, err);

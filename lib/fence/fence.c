@@ -216,7 +216,8 @@ static int compare_with_rivals(const struct view *view, struct fence_facts *fact
 		is_promotable =
 			other.node == FENCE_NODE_MEMBER && (other.flags & FENCE_PEER_UPTODATE);
 		any_missing |= !is_promotable;
-		if (peer->connected || other.node != FENCE_NODE_MEMBER)
+		if (peer->connected || other.node != FENCE_NODE_MEMBER ||
+		    fence_file_is_vouched_for(view->opts->resource, peer))
 			continue;
 		generation = fence_cib_generation(view->cib, view->opts->resource, node);
 		if (!generation[0]) {

@@ -54,6 +54,24 @@ int fence_file_lock_ban(const char *resource, struct ferry_deadline deadline,
 	return fd;
 }
 
+/* Its key is NODE_ID.RESOURCE. */
+static const struct statefile vouch_lock = { STATEFILE_LOCK, ".fence-vouch", NULL };
+
+int fence_file_vouch_for(const char *resource, const struct drbd_peer *peer,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *key = g_strdup_printf("%d.%s", peer->node_id, resource);
+
+	return statefile_lock(&vouch_lock, key, LOCK_EX, deadline, err);
+}
+
+bool fence_file_is_vouched_for(const char *resource, const struct drbd_peer *peer)
+{
+	g_autofree char *key = g_strdup_printf("%d.%s", peer->node_id, resource);
+
+	return statefile_is_locked(&vouch_lock, key, LOCK_SH);
+}
+
 bool fence_file_is_locked(const char *resource, enum fence_file kind)
 {
 	int conflicting = kind == FENCE_FILE_ACTIVE ? LOCK_EX : LOCK_SH;

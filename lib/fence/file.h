@@ -35,6 +35,14 @@ int fence_file_lock(const char *resource, enum fence_file kind);
 int fence_file_lock_ban(const char *resource, struct ferry_deadline deadline,
 			struct ferry_error *err);
 
+/*
+ * For a promotion that disconnects from PEER while both are in sync: tell the handler that this
+ * replica cannot be newer. Returns a descriptor, which the caller closes to end that, or -errno.
+ */
+int fence_file_vouch_for(const char *resource, const struct drbd_peer *peer,
+			 struct ferry_deadline deadline, struct ferry_error *err);
+bool fence_file_is_vouched_for(const char *resource, const struct drbd_peer *peer);
+
 bool fence_file_is_locked(const char *resource, enum fence_file kind);
 
 /* Set a marker; CLEAR and BANNED remove each other. Best effort. */

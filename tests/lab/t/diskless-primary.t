@@ -66,9 +66,14 @@ leave_behind apart "$at" node3
 admin 'crm resource demote c-disk-vm1' >/dev/null 2>&1
 leave_maintenance
 ok "connected: the failed disk is stopped" await_disk_only_on "$(peer_of "$at") node3"
+report() { on "$(peer_of "$at")" 'crm_attribute -l reboot -n ferry-generation-vm1 -G -q'; }
+must "connected: a survivor reports its marks" wait_until "that" 60 prints "$at=[1-9]" report
+marks=$(report)
 on "$at" 'lvchange --refresh vg0 && crm resource refresh c-disk-vm1' >/dev/null
 ok "connected: it is back" wait_until "that" 60 prints ^UpToDate on "$at" 'drbdadm dstate vm1'
 wait_dc_idle 60
+# Until its next monitor, it has the report from before the resync.
+on "$(peer_of "$at")" "attrd_updater -n ferry-generation-vm1 -U '$marks'"
 admin 'crm resource start c-disk-vm1' >/dev/null 2>&1
 ok "connected: the guest starts" wait_until "that" 120 prints ^node locate_resource gate-vm1
 ok "connected: the shared generation was noticed" traced "$start" generation-shared
