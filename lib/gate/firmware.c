@@ -92,22 +92,32 @@ static int replica_open(struct replica *replica, const char *resource, const cha
 	return r < 0 ? io_error(resource, r, err) : 0;
 }
 
-/* Likewise for the device behind the open gate of volume 0. */
-static int replica_read(struct replica *replica, const char *resource, struct ferry_error *err)
+/* Query the gate of volume 0, when no drain keeps it suspended any more, or else at DEADLINE. */
+static int await_gate(const char *resource, struct ferry_deadline deadline,
+		      struct gate_info *ret_info, struct ferry_error *err)
 {
 	struct gate_device gate = { .volume = 0 };
-	struct gate_info info;
-	char path[NAME_SIZE];
 	int r;
 
 	gate_device_name(resource, 0, gate.name, sizeof gate.name);
+	do
+		r = gate_get_info(&gate, ret_info, err);
+	while (r == 0 && ret_info->state == GATE_OPEN && ret_info->suspended &&
+	       deadline_retry(deadline, DRAIN_POLL_MS));
+	return r;
+}
+
+/* Like replica_open(), for the device behind the gate of volume 0. */
+static int replica_read(struct replica *replica, const char *resource, struct ferry_error *err)
+{
+	struct gate_info info;
+	char path[NAME_SIZE];
 	/* A drain holds this I/O back too, although it does not pass the gate. */
-	while ((r = gate_get_info(&gate, &info, err)) == 0 && info.state == GATE_OPEN &&
-	       info.suspended)
-		deadline_sleep(deadline_never(), DRAIN_POLL_MS);
+	const int r = await_gate(resource, deadline_never(), &info, err);
+
 	if (r < 0)
 		return r;
-	if (info.state != GATE_OPEN || blockdev_path(info.major, info.minor, path, sizeof path) < 0)
+	if (info.major == 0 || blockdev_path(info.major, info.minor, path, sizeof path) < 0)
 		return io_error(resource, -EROFS, err);
 	return replica_open(replica, resource, path, (off_t)info.sectors * 512, err);
 }
@@ -306,6 +316,15 @@ void gate_firmware_clear_pending(const char *resource)
 	statefile_remove(&pending_file, resource, NULL);
 }
 
+void gate_firmware_expire_pending(const char *resource)
+{
+	struct gate_info info;
+
+	if (statefile_exists(&pending_file, resource) &&
+	    (await_gate(resource, deadline_in(0), &info, NULL) < 0 || info.major == 0))
+		gate_firmware_clear_pending(resource);
+}
+
 struct last_copy {
 	const char *resource;
 	struct firmware_source source;
@@ -359,22 +378,22 @@ static void make_last_copy(const char *resource, struct ferry_deadline deadline)
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct last_copy copy = { .resource = resource };
 	json_auto struct json_object *obj = NULL;
+	struct gate_info info;
 
 	if (statefile_read_json(&pending_file, resource, &obj, NULL) < 0)
 		return;
 	copy.source.uuid = json_get_string(obj, "uuid");
 	for (int i = 0; i < FIRMWARE_FILES; i++)
 		copy.source.paths[i] = json_get_string(obj, file_keys[i]);
+	await_gate(resource, deadline_half(deadline), &info, NULL);
 	if (bounded("saving the firmware state", run_last_copy, &copy, NULL, 0,
-		    deadline_min(deadline, LAST_COPY_TIMEOUT_MS), &cause) < 0) {
-		log_error("%s: %s", resource, cause.text);
-		keep_unsaved(&copy.source);
+		    deadline_min(deadline, LAST_COPY_TIMEOUT_MS), &cause) == 0) {
+		gate_firmware_clear_pending(resource);
+		return;
 	}
-	/*
-	 * Clear the note even after a failure. Once the guest has run elsewhere, these files are
-	 * older than the replica, and must not be copied to it.
-	 */
-	gate_firmware_clear_pending(resource);
+	log_error("%s: %s", resource, cause.text);
+	keep_unsaved(&copy.source);
+	gate_firmware_expire_pending(resource);
 }
 
 int gate_replicator_lock(const char *resource, struct ferry_error *err)
@@ -403,7 +422,7 @@ void gate_replicator_interrupt(const char *resource, struct ferry_deadline deadl
 	const int r = statefile_read(&pending_file, resource, &note, NULL, NULL);
 
 	gate_replicator_stop(resource, deadline);
-	/* Behind a gate that was closed meanwhile, the files can become older than the replica. */
-	if (r == 0 && gate_resource_state(resource) == GATE_OPEN)
+	if (r == 0)
 		call_or_warn(statefile_write, &pending_file, resource, note);
+	gate_firmware_expire_pending(resource);
 }

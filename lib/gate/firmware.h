@@ -64,6 +64,12 @@ int gate_firmware_set_pending(const char *resource, const struct firmware_source
 			      struct ferry_error *err);
 void gate_firmware_clear_pending(const char *resource);
 
+/*
+ * Clear that note unless the gate is known to be open. Behind a closed gate the guest may have run
+ * elsewhere, so that the files are older than the replica. Call this before opening a gate.
+ */
+void gate_firmware_expire_pending(const char *resource);
+
 /* Become the replicator until the returned descriptor is closed. -EBUSY if there is one. */
 int gate_replicator_lock(const char *resource, struct ferry_error *err);
 
@@ -72,7 +78,7 @@ bool gate_replicator_is_running(const char *resource);
 /*
  * Make the replicator, if any, store the last changes and exit. It is killed if that hangs. If the
  * files are still pending then, this copies them itself. If that fails too, it logs an error, and
- * keeps a copy on this node.
+ * keeps a copy on this node. While the gate is open, the next call tries again.
  */
 void gate_replicator_stop(const char *resource, struct ferry_deadline deadline);
 

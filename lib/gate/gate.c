@@ -40,6 +40,7 @@ int gate_open(const struct drbd_conf *conf, struct ferry_deadline deadline, stru
 	int r;
 
 	volumes_end_export(conf->resource, deadline);
+	gate_firmware_expire_pending(conf->resource);
 	r = open_all(conf, deadline, err);
 	/* A volume has grown, so the owner record must move before its gate can open. */
 	if (r == -ERANGE) {

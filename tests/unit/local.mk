@@ -92,7 +92,7 @@ UNIT_TESTS += \
 	tests/unit/gate/test_status
 tests_unit_gate_test_firmware_LDFLAGS = $(call wrap, \
 	open open64 __open_2 __open64_2 ioctl __ioctl_time64 io_pwrite_all content_probe \
-	statefile_read statefile_write gate_resource_state \
+	statefile_read statefile_write statefile_exists \
 	gate_get_info blockdev_path fsync virt_status_active run_checked statefile_path \
 	statefile_write_len statefile_read_json statefile_write_json statefile_remove)
 

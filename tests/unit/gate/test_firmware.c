@@ -35,11 +35,14 @@ static enum gate_state gate_state;
 static char flushed[64];
 static int replicators;
 static bool is_pending;
+static bool is_drained;
 
 WRAP(int, gate_get_info, const struct gate_device *gate, struct gate_info *ret_info,
      struct ferry_error *err)
 {
-	*ret_info = (struct gate_info){ .state = gate_state };
+	*ret_info = (struct gate_info){ .state = gate_state,
+					.major = gate_state == GATE_CLOSED ? 0 : 147,
+					.suspended = is_drained };
 	return 0;
 }
 
@@ -328,9 +331,9 @@ WRAP(int, statefile_write, const struct statefile *file, const char *key, const 
 	return is_pending ? 0 : -EIO;
 }
 
-WRAP(int, gate_resource_state, const char *resource)
+WRAP(bool, statefile_exists, const struct statefile *file, const char *key)
 {
-	return gate_state;
+	return strcmp(file->dir, STATEFILE_RUN "/firmware") == 0 && is_pending;
 }
 
 static void test_files_stay_pending_under_a_running_guest(void **state)
@@ -340,6 +343,34 @@ static void test_files_stay_pending_under_a_running_guest(void **state)
 	assert_true(is_pending);
 	gate_state = GATE_CLOSED;
 	gate_replicator_interrupt("r0", deadline_in(60000));
+	assert_false(is_pending);
+}
+
+static void test_last_copy_is_repeated_after_a_drain(void **state)
+{
+	if (access("drbd", F_OK) < 0)
+		skip();
+	put("vars", "last");
+	gate_state = GATE_OPEN;
+	is_pending = is_drained = true;
+	gate_replicator_stop("r0", deadline_in(400));
+	is_drained = false;
+	assert_true(is_pending);
+	gate_state = GATE_OPEN_SUSPENDED; /* the drain could not be ended */
+	gate_replicator_stop("r0", deadline_in(60000));
+	assert_false(is_pending);
+	put("vars", "older");
+	firmware_install("r0", UUID, &(struct domxml_firmware){ .nvram = "vars" }, NULL);
+	assert_file("vars", "last");
+}
+
+static void test_note_does_not_outlast_a_closed_gate(void **state)
+{
+	const struct drbd_conf conf = { .resource = "r0", .nvolumes = 1, .minors = { MINOR } };
+
+	gate_state = GATE_CLOSED;
+	is_pending = true;
+	gate_open(&conf, deadline_in(60000), NULL);
 	assert_false(is_pending);
 }
 
@@ -395,6 +426,8 @@ int main(void)
 		cmocka_unit_test(test_each_unsaved_copy_is_kept),
 		cmocka_unit_test(test_replicator_starts_without_pending_file),
 		cmocka_unit_test(test_files_stay_pending_under_a_running_guest),
+		cmocka_unit_test(test_last_copy_is_repeated_after_a_drain),
+		cmocka_unit_test(test_note_does_not_outlast_a_closed_gate),
 		cmocka_unit_test(test_interrupted_relocation),
 		cmocka_unit_test(test_old_area_is_erased_unless_in_use),
 		cmocka_unit_test(test_revocation_spares_guest_data),
