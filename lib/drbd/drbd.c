@@ -146,9 +146,10 @@ int drbd_get_size_option(const char *resource, int volume, struct ferry_deadline
 	g_autofree char *settings = NULL;
 	const int r = drbd_show(resource, deadline, &settings, err);
 
-	if (r == 0)
-		*ret_bytes = drbd_find_size_option(settings, volume);
-	return r;
+	if (r < 0 || drbd_find_size_option(settings, volume, ret_bytes) == 0)
+		return r;
+	return error_fail(err, ENODATA, "%s: drbdsetup show has no size for volume %d", resource,
+			  volume);
 }
 
 int drbd_get_history(const struct drbd_state *state, const struct drbd_peer *peer,

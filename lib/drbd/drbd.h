@@ -239,7 +239,8 @@ int drbd_show(const char *resource, struct ferry_deadline deadline, char **ret_t
 
 /*
  * Get the size in bytes to which the kernel limits VOLUME, or 0 if there is no limit. It is larger
- * than the device if DRBD could not carry out a resize.
+ * than the device if DRBD could not carry out a resize. Returns -ENODATA if the option is not
+ * shown, as for a volume without a disk.
  */
 int drbd_get_size_option(const char *resource, int volume, struct ferry_deadline deadline,
 			 uint64_t *ret_bytes, struct ferry_error *err);

@@ -39,7 +39,7 @@ int drbd_find_minor(const char *events, int minor, char *ret_resource, size_t si
 	return -ENOENT;
 }
 
-uint64_t drbd_find_size_option(const char *settings, int volume)
+int drbd_find_size_option(const char *settings, int volume, uint64_t *ret_bytes)
 {
 	/* With DRBD 9, the volumes of the connections follow those of this host. */
 	g_autofree char *pattern = g_strdup_printf("^\\s*volume %d \\{\\n(?:(?!\\s*volume "
@@ -48,7 +48,10 @@ uint64_t drbd_find_size_option(const char *settings, int volume)
 	g_auto(GStrv) parts =
 		g_regex_split_simple(pattern, settings, G_REGEX_MULTILINE | G_REGEX_RAW, 0);
 
-	return g_strv_length(parts) < 2 ? 0 : g_ascii_strtoull(parts[1], NULL, 10) * 512;
+	if (g_strv_length(parts) < 2)
+		return -ENOENT;
+	*ret_bytes = g_ascii_strtoull(parts[1], NULL, 10) * 512;
+	return 0;
 }
 
 /*

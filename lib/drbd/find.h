@@ -12,8 +12,11 @@
  */
 int drbd_find_minor(const char *events, int minor, char *ret_resource, size_t size);
 
-/* Returns the option "size" of VOLUME in SETTINGS, from drbd_show(), in bytes; 0 if it has none. */
-uint64_t drbd_find_size_option(const char *settings, int volume);
+/*
+ * Find the option "size" of VOLUME in SETTINGS, from drbd_show(), in bytes. Returns 0, or -ENOENT
+ * if it is not shown, as for a volume without a disk.
+ */
+int drbd_find_size_option(const char *settings, int volume, uint64_t *ret_bytes);
 
 /*
  * Outcome of the resource's last connection attempt, which DRBD reports only in the kernel LOG.

@@ -232,13 +232,16 @@ static int withdraw_size(struct step_context *ctx, struct ferry_error *err)
 {
 	const struct disk_change *change = &ctx->change;
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	uint64_t limit;
-	int r;
+	uint64_t limit = 0;
+	int r = 0;
 
 	/* A resize can fail although DRBD has taken the size, so only the result counts. */
 	if (ctx->present == ctx->wanted)
 		resize_to_wanted(ctx, &cause);
-	r = drbd_get_size_option(change->resource, (int)change->volume, ctx->deadline, &limit, err);
+	drbd_for_each_volume (volume, &ctx->state)
+		if (volume->minor == ctx->minor && volume->disk != DRBD_DISKLESS)
+			r = drbd_get_size_option(change->resource, volume->volume, ctx->deadline,
+						 &limit, err);
 	if (r < 0)
 		return r;
 	if (step_device_bytes(ctx->minor) > ctx->wanted)

@@ -50,10 +50,13 @@ static void test_size_option(void **state)
 				       "    volume 0 {\n        disk {\n"
 				       "            c-fill-target   \t100s; # bytes, default\n"
 				       "        }\n    }\n}\n";
+	uint64_t bytes = 1;
 
-	assert_int_equal(drbd_find_size_option(settings, 0), 0);
-	assert_int_equal(drbd_find_size_option(settings, 1), 4096 * 512);
-	assert_int_equal(drbd_find_size_option(settings, 10), 0);
+	assert_int_equal(drbd_find_size_option(settings, 0, &bytes), -ENOENT);
+	assert_int_equal(drbd_find_size_option(settings, 1, &bytes), 0);
+	assert_int_equal(bytes, 4096 * 512);
+	assert_int_equal(drbd_find_size_option(settings, 10, &bytes), 0);
+	assert_int_equal(bytes, 0);
 }
 
 int main(void)
