@@ -30,37 +30,46 @@ static pid_t get_parent(pid_t pid)
 	return (pid_t)proc_parse_field(status, "\nPPid:");
 }
 
-static bool is_fencing_thread(pid_t pid)
+static bool has_name(pid_t pid, const char *prefix)
 {
 	g_autofree char *name = io_try_read(FILE_MAX, "/proc/%d/comm", (int)pid);
 
-	return g_strcmp0(name, THREAD_NAME) == 0;
+	return name && g_str_has_prefix(name, prefix);
 }
 
-/* If PID runs "HELPER fence-peer RESOURCE", returns RESOURCE, which the caller frees; else NULL. */
-static char *get_fenced_resource(pid_t pid)
+/* If PID runs "PROGRAM VERB OBJECT", returns OBJECT, which the caller frees; else NULL. */
+static char *get_object(pid_t pid, const char *verb)
 {
 	g_autofree char *path = g_strdup_printf("/proc/%d/cmdline", (int)pid), *args = NULL;
-	const char *command, *resource;
+	const char *command, *object;
 	gsize size;
 
 	if (!g_file_get_contents(path, &args, &size, NULL))
 		return NULL;
 	command = args + strlen(args) + 1;
-	if (command >= args + size || strcmp(command, "fence-peer") != 0)
+	if (command >= args + size || strcmp(command, verb) != 0)
 		return NULL;
-	resource = command + strlen(command) + 1;
-	return resource < args + size ? g_strdup(resource) : NULL;
+	object = command + strlen(command) + 1;
+	return object < args + size ? g_strdup(object) : NULL;
+}
+
+/* The kernel calls the handler of a promotion from the process that asks for it. */
+static bool is_promotion(pid_t pid)
+{
+	g_autofree char *minor = has_name(pid, "drbdsetup") ? get_object(pid, "primary") : NULL;
+
+	return minor != NULL;
 }
 
 /*
  * Kill the handlers of RESOURCE. Returns true if none was left, and no thread can be at work for
- * it. Nothing shows the resource of a thread, so each must have a handler for another one.
+ * it. Nothing shows the resource of a thread or the caller of a handler, so each thread and
+ * each promotion must have a handler for another resource.
  */
 static bool kill_handlers(const char *resource)
 {
 	g_autoptr(GDir) dir = g_dir_open("/proc", 0, NULL);
-	unsigned int threads = 0, own = 0, others = 0;
+	unsigned int threads = 0, promotions = 0, own = 0, others = 0;
 	const char *name;
 
 	while (dir && (name = g_dir_read_name(dir))) {
@@ -70,12 +79,14 @@ static bool kill_handlers(const char *resource)
 		g_autofree char *fenced = NULL;
 
 		if (parent == KTHREADD_PID)
-			threads += is_fencing_thread(pid);
+			threads += has_name(pid, THREAD_NAME);
+		else if (parent > 0)
+			promotions += is_promotion(pid);
 		/* Any process can choose its name, but only a helper is a kernel thread's child. */
 		if (parent <= KTHREADD_PID || get_parent(parent) != KTHREADD_PID)
 			continue;
 		pidfd = proc_open(pid);
-		fenced = get_fenced_resource(pid);
+		fenced = get_object(pid, "fence-peer");
 		if (g_strcmp0(fenced, resource) != 0) {
 			others += fenced != NULL;
 			continue;
@@ -84,7 +95,7 @@ static bool kill_handlers(const char *resource)
 		if (proc_signal(pidfd, SIGKILL) == 0)
 			trace_event("handler-killed", "%s", resource);
 	}
-	return own == 0 && threads <= others;
+	return own == 0 && (threads == 0 || threads + promotions <= others);
 }
 
 int drbd_end_fence_handlers(const char *resource, struct ferry_deadline deadline,

@@ -59,9 +59,12 @@ UNIT_TESTS += \
 	tests/unit/drbd/test_dual \
 	tests/unit/drbd/test_events \
 	tests/unit/drbd/test_files \
+	tests/unit/drbd/test_handler \
 	tests/unit/drbd/test_sections \
 	tests/unit/drbd/test_upgrade
 tests_unit_drbd_test_drbd_LDFLAGS = $(call wrap,run)
+tests_unit_drbd_test_handler_LDFLAGS = $(call wrap, \
+	g_dir_open g_file_get_contents io_try_read proc_open)
 
 UNIT_TESTS += \
 	tests/unit/fence/test_fence \
