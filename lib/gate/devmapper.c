@@ -64,13 +64,10 @@ static void on_log(int level, const char *file, int line, int errnum, const char
 static int task_error(int type, const char *name, int errnum, struct ferry_error *err)
 {
 	static const char *const verbs[] = {
-		[DM_DEVICE_CREATE] = "create",
-		[DM_DEVICE_RELOAD] = "load a table into",
-		[DM_DEVICE_REMOVE] = "remove",
-		[DM_DEVICE_RESUME] = "resume",
-		[DM_DEVICE_CLEAR] = "clear the inactive table of",
-		[DM_DEVICE_TABLE] = "query",
-		[DM_DEVICE_LIST] = "query",
+		[DM_DEVICE_CREATE] = "create", [DM_DEVICE_RELOAD] = "load a table into",
+		[DM_DEVICE_REMOVE] = "remove", [DM_DEVICE_SUSPEND] = "suspend",
+		[DM_DEVICE_RESUME] = "resume", [DM_DEVICE_CLEAR] = "clear the inactive table of",
+		[DM_DEVICE_TABLE] = "query",   [DM_DEVICE_LIST] = "query",
 	};
 	const char *object = name ? name : "device-mapper";
 
@@ -198,23 +195,15 @@ int devmapper_list(char ***ret_names, struct ferry_error *err)
 	return 0;
 }
 
-static int change(int type, const char *name, const char *uuid, const struct devmapper_table *table,
-		  struct ferry_error *err)
+static int run_change(int type, const char *name, struct dm_task *task, struct ferry_error *err)
 {
-	ferry_cleanup(task_cleanup) struct dm_task *task = NULL;
 	const bool udev_sync =
 		type == DM_DEVICE_CREATE || type == DM_DEVICE_RESUME || type == DM_DEVICE_REMOVE;
 	uint32_t cookie = 0;
-	int ok, errnum, r = task_create(type, name, &task, err);
+	int ok, errnum;
 
-	if (r < 0)
-		return r;
-	if ((uuid && !api.dm_task_set_uuid(task, uuid)) ||
-	    (table &&
-	     !api.dm_task_add_target(task, 0, table->sectors, table->target, table->params)) ||
-	    (udev_sync && !api.dm_task_set_cookie(task, &cookie, UDEV_FLAGS)))
+	if (udev_sync && !api.dm_task_set_cookie(task, &cookie, UDEV_FLAGS))
 		return task_error(type, name, EINVAL, err);
-
 	ok = api.dm_task_run(task);
 	errnum = api.dm_task_get_errno(task);
 	/* Needed after a failure too, to release the cookie's semaphore. */
@@ -222,6 +211,21 @@ static int change(int type, const char *name, const char *uuid, const struct dev
 		api.dm_udev_wait(cookie);
 	api.dm_task_update_nodes();
 	return ok ? 0 : task_error(type, name, errnum, err);
+}
+
+static int change(int type, const char *name, const char *uuid, const struct devmapper_table *table,
+		  struct ferry_error *err)
+{
+	ferry_cleanup(task_cleanup) struct dm_task *task = NULL;
+	const int r = task_create(type, name, &task, err);
+
+	if (r < 0)
+		return r;
+	if ((uuid && !api.dm_task_set_uuid(task, uuid)) ||
+	    (table &&
+	     !api.dm_task_add_target(task, 0, table->sectors, table->target, table->params)))
+		return task_error(type, name, EINVAL, err);
+	return run_change(type, name, task, err);
 }
 
 int devmapper_create(const char *name, const char *uuid, const struct devmapper_table *table,
@@ -253,9 +257,7 @@ int devmapper_drain(const char *name, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	api.dm_task_skip_lockfs(task);
-	if (api.dm_task_run(task))
-		return 0;
-	return task_error(DM_DEVICE_SUSPEND, name, api.dm_task_get_errno(task), err);
+	return run_change(DM_DEVICE_SUSPEND, name, task, err);
 }
 
 int devmapper_resume(const char *name, struct ferry_error *err)
