@@ -252,7 +252,7 @@ static int check_isolation(const struct repair *repair, const struct side *side,
 			continue;
 		if (TASKS(repair, other) & TASK_START)
 			return error_fail(err, EBUSY,
-					  "the stopped replica on %s has data that %s lacks; "
+					  "the stopped replica on %s may have data that %s lacks; "
 					  "repair that first, with --node %s",
 					  side->name, repair->sides.source->name, side->name);
 		g_ptr_array_add(repair->notes, g_strdup_printf("Do not start the replica on %s "
