@@ -107,6 +107,11 @@ static int await_gate(const char *resource, struct ferry_deadline deadline,
 	return r;
 }
 
+static bool maps_replica(const struct gate_info *info)
+{
+	return info->major != 0 && info->state != GATE_FOREIGN;
+}
+
 /* Like replica_open(), for the device behind the gate of volume 0. */
 static int replica_read(struct replica *replica, const char *resource, struct ferry_error *err)
 {
@@ -117,7 +122,7 @@ static int replica_read(struct replica *replica, const char *resource, struct fe
 
 	if (r < 0)
 		return r;
-	if (info.major == 0 || blockdev_path(info.major, info.minor, path, sizeof path) < 0)
+	if (!maps_replica(&info) || blockdev_path(info.major, info.minor, path, sizeof path) < 0)
 		return io_error(resource, -EROFS, err);
 	return replica_open(replica, resource, path, (off_t)info.sectors * 512, err);
 }
@@ -316,12 +321,17 @@ void gate_firmware_clear_pending(const char *resource)
 	statefile_remove(&pending_file, resource, NULL);
 }
 
+bool gate_firmware_is_pending(const char *resource)
+{
+	return statefile_exists(&pending_file, resource);
+}
+
 void gate_firmware_expire_pending(const char *resource)
 {
 	struct gate_info info;
 
-	if (statefile_exists(&pending_file, resource) &&
-	    (await_gate(resource, deadline_in(0), &info, NULL) < 0 || info.major == 0))
+	if (gate_firmware_is_pending(resource) &&
+	    (await_gate(resource, deadline_in(0), &info, NULL) < 0 || !maps_replica(&info)))
 		gate_firmware_clear_pending(resource);
 }
 

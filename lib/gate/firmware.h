@@ -63,6 +63,7 @@ int gate_firmware_save(const char *resource, const struct firmware_source *sourc
 int gate_firmware_set_pending(const char *resource, const struct firmware_source *source,
 			      struct ferry_error *err);
 void gate_firmware_clear_pending(const char *resource);
+bool gate_firmware_is_pending(const char *resource);
 
 /*
  * Clear that note unless the gate is known to be open. Behind a closed gate the guest may have run

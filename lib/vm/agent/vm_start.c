@@ -483,6 +483,23 @@ static int revoke_other_uuids(const struct vm_ctx *vm, struct ferry_error *err)
 	return storage_revoke_other_uuids(vm->opts, def, xmlDocGetRootElement(records), err);
 }
 
+/*
+ * After a cleanup, no stop has followed the end of the guest's last QEMU; or its copy has failed. A
+ * new domain may replace the files, so they must not be pending then.
+ */
+static int save_last_firmware(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	if (!vm->opts->gate)
+		return 0;
+	gate_replicator_stop(vm->opts->gate, vm->opts->deadline);
+	if (!gate_firmware_is_pending(vm->opts->gate))
+		return 0;
+	return error_fail(err, EIO,
+			  "%s: its last UEFI or TPM changes cannot be written to DRBD; see ferry "
+			  "status",
+			  vm->domain);
+}
+
 /* Create the domain unless it is active, and resume it if its disks are writable. */
 static int start_domain(struct vm_ctx *vm, const struct guard *guard, struct ferry_error *err)
 {
@@ -508,9 +525,9 @@ static int start_domain(struct vm_ctx *vm, const struct guard *guard, struct fer
 
 	inactive = vm->info.state == VIRT_OFF;
 	if (inactive) {
-		/* After a cleanup, no stop has followed the end of the guest's last QEMU. */
-		if (vm->opts->gate)
-			gate_replicator_stop(vm->opts->gate, vm->opts->deadline);
+		r = save_last_firmware(vm, err);
+		if (r < 0)
+			return r;
 		guard_arm(guard, vm->guest.resource != NULL);
 		r = create_domain(vm, err);
 		if (r < 0)
