@@ -53,8 +53,8 @@ struct gate_info {
 };
 
 /*
- * Exists for a resource from volumes_drain() until volumes_resume(). Its guest then only sees slow
- * I/O, so the state of a gate that is open and suspended is GATE_OPEN.
+ * Exists for a resource from volumes_drain() until volumes_resume() or gate_close(). Its guest then
+ * only sees slow I/O, so the state of a gate that is open and suspended is GATE_OPEN.
  */
 extern const struct statefile gate_drain_file;
 

@@ -110,6 +110,9 @@ int gate_close(const struct gate_opts *opts, struct ferry_error *err)
 	r = gate_find_unclosed(&gates, &open, &interrupted, err);
 	if (r < 0)
 		return r;
+	/* This is the last chance to copy the firmware state, so a drain must not hold that back.
+	 */
+	statefile_remove(&gate_drain_file, opts->resource, NULL);
 	gate_replicator_stop(opts->resource, opts->deadline);
 	if (!open && !interrupted)
 		return 0;
