@@ -21,6 +21,16 @@ lifecycle_up() {
 	witness_ticks vg0 5 180
 }
 
+# converted_witness_up: likewise with the witness as vm1, or end the test
+converted_witness_up() {
+	{ ssh_up && vg_up && plain_witness node1 vm1 && convert_guest node1 vm1 >/dev/null; } ||
+		bail_out "the guest does not start"
+	vg_watch
+}
+
+# shorten_stop: for a guest that ignores ACPI
+shorten_stop() { admin 'cibadmin -Q -o resources | sed s/180s/25s/ | cibadmin -R -o resources -p'; }
+
 # succeeds DESCRIPTION NODE ARGUMENT...: assert that ferry does, or end the test
 succeeds() {
 	succeeds_description=$1

@@ -74,8 +74,11 @@ ok "connected: it is back" wait_until "that" 60 prints ^UpToDate on "$at" 'drbda
 wait_dc_idle 60
 # Until its next monitor, it has the report from before the resync.
 on "$(peer_of "$at")" "attrd_updater -n ferry-generation-vm1 -U '$marks'"
+# Only the promotion of the former Primary could mistake that report for newer data.
+admin "crm configure location former c-disk-vm1 role=Promoted 100000: $at" >/dev/null
 admin 'crm resource start c-disk-vm1' >/dev/null 2>&1
-ok "connected: the guest starts" wait_until "that" 120 prints ^node locate_resource gate-vm1
+ok "connected: the guest starts" wait_until "that" 120 is_on gate-vm1 "$at"
+admin 'crm configure delete former' >/dev/null
 ok "connected: the shared generation was noticed" traced "$start" generation-shared
 none "connected: no promotion has failed" failures
 ok "connected: it writes" witness_ticks vg0 20

@@ -128,8 +128,7 @@ succeeds "it is saved" node1 save vm1
 none "and no longer shown" matching . attention
 
 set_stop_mode checkpoint
-# The guest ignores ACPI.
-admin 'cibadmin -Q -o resources | sed s/180s/25s/ | cibadmin -R -o resources -p'
+shorten_stop
 succeeds "a disk that cannot be hot-plugged is added" node2 disk add vm1 hdb 4M --vg vg0
 ok "it waits for a restart" prints 'ferry restart vm1' attention
 ferry_killed restart-stopped node2 restart vm1

@@ -6,9 +6,7 @@
 
 . "${FERRY_LAB:?}/lib.sh"
 test_lab lifecycle-flush
-{ ssh_up && vg_up && plain_witness node1 vm1 && convert_guest node1 vm1 >/dev/null; } ||
-	bail_out "the guest does not start"
-vg_watch
+converted_witness_up
 
 must "a flush takes a second" delay_volume node1 0 0 1000
 

@@ -6,11 +6,8 @@
 
 . "${FERRY_LAB:?}/lib.sh"
 test_lab lifecycle-handshake
-{ ssh_up && vg_up && plain_witness node1 vm1 && convert_guest node1 vm1 >/dev/null; } ||
-	bail_out "the guest does not start"
-vg_watch
-# The guest ignores ACPI.
-admin 'cibadmin -Q -o resources | sed s/180s/25s/ | cibadmin -R -o resources -p'
+converted_witness_up
+shorten_stop
 
 succeeds "a disk is added" node1 disk add vm1 vdb 4M
 stop_vm
@@ -46,8 +43,9 @@ must "the other disk is slow" delay_volume node2 1 120000 0
 on node2 'setsid -f dd if=/dev/mapper/ferry-vm1-1 count=1 iflag=direct >/dev/null 2>&1'
 since=$(now_ms)
 on node2 'drbdadm connect vm1'
-must "the handshake is ended although its gate does not drain" is_apart
-ok "... which has been waited for" no traced "$since" gates-drained node2
+must "a drain begins" wait_until "that" 120 prints SUSPENDED on node2 'dmsetup info ferry-vm1-0'
+must "the handshake is ended" is_apart
+ok "... although the drain has not" no traced "$since" gates-drained node2
 must "the guest writes on" witness_ticks vg0 5 30
 must "the other disk is fast again" delay_volume node2 1 0 0
 

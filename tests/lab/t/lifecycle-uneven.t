@@ -8,11 +8,8 @@
 
 . "${FERRY_LAB:?}/lib.sh"
 test_lab lifecycle-uneven
-{ ssh_up && vg_up && plain_witness node1 vm1 && convert_guest node1 vm1 >/dev/null; } ||
-	bail_out "the guest does not start"
-vg_watch
-# The guest ignores ACPI.
-admin 'cibadmin -Q -o resources | sed s/180s/25s/ | cibadmin -R -o resources -p'
+converted_witness_up
+shorten_stop
 at=node1 peer=node2
 
 show_drbd() { diag "$(on_each "$DATA_NODES" 'drbdsetup events2 --now vm1')"; }
