@@ -201,6 +201,7 @@ libferry_a_SOURCES += \
 	lib/drbd_agent/handoff_file.c \
 	lib/drbd_agent/handoff_file.h \
 	lib/drbd_agent/handshake.c \
+	lib/drbd_agent/idle_disk.c \
 	lib/drbd_agent/monitor.c \
 	lib/drbd_agent/role.c \
 	lib/drbd_agent/score.c \

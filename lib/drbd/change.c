@@ -483,6 +483,14 @@ int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry
 	return error_copy_as(err, code != 0 ? EBUSY : -r, &cause);
 }
 
+int drbd_detach(int minor, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *device = g_strdup_printf("%d", minor);
+	int code;
+
+	return run_drbdsetup("detach", device, deadline, &code, err);
+}
+
 int drbd_fail_io(const struct drbd_state *state, struct ferry_deadline deadline,
 		 struct ferry_error *err)
 {

@@ -118,6 +118,12 @@ int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry
 int drbd_end_fence_handlers(const char *resource, struct ferry_deadline deadline,
 			    struct ferry_error *err);
 
+/*
+ * Give up the backing device of MINOR. A Primary waits for the requests in flight, and refuses if
+ * it has the last current replica.
+ */
+int drbd_detach(int minor, struct ferry_deadline deadline, struct ferry_error *err);
+
 /* Disconnect from PEER, and wait until the connection is StandAlone. Idempotent. */
 int drbd_make_standalone(const char *resource, const struct drbd_peer *peer,
 			 struct ferry_deadline deadline, struct ferry_error *err);

@@ -113,6 +113,15 @@ void drbd_agent_dual_reset(const struct drbd_agent_opts *opts);
  */
 void drbd_agent_end_handshake(const struct drbd_agent_opts *opts);
 
+/* idle_disk.c */
+
+/*
+ * At most once a minute, start a background process that detaches a backing device if it cannot be
+ * read and all replicas are current. A later monitor then fails. Errors are only logged.
+ */
+void drbd_agent_check_idle_disks(const struct drbd_agent_opts *opts,
+				 const struct drbd_state *state);
+
 /* monitor.c */
 
 /* Returns -EIO if a backing device has failed or was detached. */

@@ -237,9 +237,11 @@ int drbd_agent_monitor(const struct drbd_agent_opts *opts, int *ret_code,
 	else
 		drbd_agent_update_score(&upkeep, ret_state, "");
 	drbd_agent_report_redundancy(&upkeep, ret_state);
-	/* The background process would inherit a probe's lock. A monitor follows the probe. */
-	if (!opts->probe)
+	/* A background process would inherit a probe's lock. A monitor follows the probe. */
+	if (!opts->probe) {
 		drbd_agent_follow_resync(opts, ret_state);
+		drbd_agent_check_idle_disks(opts, ret_state);
+	}
 	/* If a volume has grown, give its closed gate the size that an incoming guest must see. */
 	if (!opts->probe && !opts->during_migration && ret_state->role != DRBD_PRIMARY &&
 	    !drbd_is_tiebreaker(ret_state)) {

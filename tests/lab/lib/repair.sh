@@ -9,6 +9,12 @@ break_disk() {
 	on "$1" 'dmsetup wipe_table --force "$(drbdadm sh-ll-dev vm1/0)"' >/dev/null
 }
 
+# break_superblock NODE DEVICE: only its last block fails, which DRBD does not notice at once
+break_superblock() {
+	on "$1" "dmsetup table $2 | awk '{ \$2 -= 8; print; print \$2, 8, \"error\" }' |
+		dmsetup load $2 && dmsetup resume $2"
+}
+
 # await_disk_only_on NODES: wait until Pacemaker has stopped the other replicas
 await_disk_only_on() {
 	wait_until "the disk's stop" 120 is_on c-disk-vm1 "$1" && wait_dc_idle 120

@@ -15,14 +15,6 @@ guests_up
 at_event() { wait_until "$event" 120 injected "$desk" ferry "$event" && "$@"; }
 go_on() { continue_helper "$desk" ferry; }
 
-# The guest's I/O goes on, so DRBD does not notice this.
-break_superblock() {
-	volume=/dev/vg0/$resource-drbd0
-	run "$victim" "dmsetup table $volume |
-		awk '{ \$2 -= 8; print; print \$2, 8, \"error\" }' | dmsetup load $volume &&
-		dmsetup resume $volume"
-}
-
 # DRBD finds this before the peer is back, and fails the guest's I/O. So the guest must fail over.
 # LVM would scan the suspended device, and so is not asked for the volume's name.
 lose_volume() {
@@ -35,7 +27,13 @@ writes_alone() {
 	wait_until "the ban" 120 ban_exempts "$home" "$resource" "$home" && ledger_writes "$guest" 5
 }
 
-fault_failed_disk() { at_event break_superblock && go_on; }
+# The monitor would find this within a minute, unless it has just looked.
+lose_superblock() {
+	volume=/dev/vg0/$resource-drbd0
+	run "$victim" "touch /run/ferry/lock/$resource.reading" && break_superblock "$victim" "$volume"
+}
+
+fault_failed_disk() { at_event lose_superblock && go_on; }
 fault_lost_disk() { at_event lose_volume && go_on; }
 fault_flaky_disk() { at_event fail_volume "$victim" && go_on; }
 mend_flaky_disk() { mend_failed_disk; }
