@@ -667,12 +667,14 @@ static int parse_positional(struct cli *cli, struct positionals *seen, const cha
 			return 0;
 		if (cli_find_in_group(cli->program->verbs, seen->first))
 			return unknown_second_word(cli->program, seen->first, word, err);
-	} else if (seen->nargs < CLI_MAX_ARGS && cli->verb->args[seen->nargs]) {
+		return unknown_verb(cli->program, seen->first, err);
+	}
+	if (seen->nargs < CLI_MAX_ARGS && cli->verb->args[seen->nargs]) {
 		cli_set(cli, cli->verb->args[seen->nargs++], word);
 		return 0;
 	}
 	return error_set(err, OCF_ERR_ARGS, EINVAL, "unexpected \"%s\" after the verb %s", word,
-			 cli->verb ? cli->verb->name : seen->first);
+			 cli->verb->name);
 }
 
 static int parse_command_line(struct cli *cli, int argc, char **argv, struct ferry_error *err)

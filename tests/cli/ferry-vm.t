@@ -58,6 +58,7 @@ expect 0 out '^\{"checkpoints":\[\],"broken":0,"code":0\}$' checkpoint list --js
 expect 0 out '^\{"checkpoints":\[\],"broken":0,"code":0\}$' checkpoint-list --json --domain vm1
 expect 2 err 'missing word after the verb checkpoint; expected one of:.* list' checkpoint
 expect 0 out '^Usage: ferry-vm checkpoint VERB' checkpoint --help
+expect 3 err 'unknown verb "stpo"' stpo now
 expect 2 err "${reason}unexpected \"now\" after the verb" checkpoint list now
 expect 2 err 'after the verb checkpoint; expected one of:.* list' checkpoint lsit
 expect 0 out '^This node has no checkpoint in ' checkpoint list
