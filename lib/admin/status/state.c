@@ -699,6 +699,10 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		advise(state, "run: ferry adopt %s", guest->id);
 	} else if (state->unmanaged) {
 		attend(state, PROBLEM_UNMANAGED, "", "Pacemaker does not manage it");
+		if (resources_is_held(guest->primitive))
+			advise(state,
+			       "a ferry command has put it into maintenance; do not end that "
+			       "by hand, but finish or abort the command");
 	}
 	if (state->pending || state->state == STATE_MIGRATING)
 		return;

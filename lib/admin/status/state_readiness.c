@@ -3,6 +3,7 @@
 /* Pure: no I/O, no clock. */
 #include <string.h>
 
+#include "lib/admin/cib/manage.h"
 #include "lib/admin/status/state_priv.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/fence/cib.h"
@@ -155,7 +156,13 @@ static void read_problems(const struct managed_guest *guest, const struct view_n
 			  struct guest_state *state)
 {
 	json_for_each (problem, json_object_object_get(get_readiness(node, guest), "problems")) {
-		attend(state, problem_read_code(problem), node->name, "%s %s", node->name,
+		const enum problem_code code = problem_read_code(problem);
+
+		/* The command that holds it is changing the domain, and nothing else may. */
+		if ((code == PROBLEM_UNSAVED_CHANGE || code == PROBLEM_STALE_DISK) &&
+		    resources_is_held(guest->primitive))
+			continue;
+		attend(state, code, node->name, "%s %s", node->name,
 		       json_get_string(problem, "message"));
 		advise(state, "%s", json_get_string(problem, "hint"));
 	}

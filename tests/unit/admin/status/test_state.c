@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "lib/admin/cib/manage.h"
 #include "lib/admin/status/checkpoints.h"
 #include "lib/admin/status/state.h"
 #include "lib/colo/rules.h"
@@ -188,6 +189,21 @@ static void test_failed_migration(void **state)
 	expect("node1 running redundant", "crm node online node1");
 	set_attribute(view.mon, "nodes/node[1]", "maintenance", "true");
 	expect("node1 running degraded", "Pacemaker does not manage it");
+}
+
+static void test_held_guest_is_left_to_its_command(void **state)
+{
+	g_autofree char *drift = g_strdup_printf("{'problems':[{'code':%d,'message':'differs','"
+						 "hint':'run: ferry save'}]}",
+						 PROBLEM_UNSAVED_CHANGE);
+
+	(void)state;
+	set_members(NODE1, "readiness", drift);
+	expect("node1 running redundant", "ferry save");
+	resources_add_hold(select_node(view.cib, "//primitive[@id='vm1']"), "maintenance", "true");
+	set_attribute(view.mon, "resource", "managed", "false");
+	expect("node1 running degraded", "do not end that by hand");
+	assert_int_equal(vm.attention->len, 1);
 }
 
 static void test_failure_outlasts_its_cleanup(void **state)
@@ -606,6 +622,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_unproved_domain_is_in_doubt, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(test_failed_migration, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_held_guest_is_left_to_its_command, set_up,
+						tear_down),
 		cmocka_unit_test_setup_teardown(test_failure_outlasts_its_cleanup, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(test_forgotten_constraints, set_up, tear_down),
