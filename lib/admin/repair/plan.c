@@ -443,7 +443,7 @@ int repair_plan(struct repair *repair, const char *guest, struct ferry_error *er
 		repair_plan_xml(repair);
 	/* On the guest's own node a cleanup could restart it, so that is left to ferry recover. */
 	for_each_side (side, &repair->sides)
-		if ((TASKS(repair, side) & (TASK_XML | TASK_START | TASK_AWAIT)) &&
+		if ((TASKS(repair, side) & (TASK_XML | TASK_VOLUMES | TASK_START | TASK_AWAIT)) &&
 		    !g_str_equal(side->name, repair->state.node))
 			TASKS(repair, side) |= TASK_CLEANUP;
 	repair->planned_ms = now_ms();

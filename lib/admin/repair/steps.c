@@ -341,7 +341,8 @@ static int start_replicas(void *data, struct ferry_error *err)
 			    !g_str_equal(part, disk))
 				r = cluster_refresh_on(part, side->name, repair->opts->deadline,
 						       err);
-		if (r == 0 && (TASKS(repair, side) & TASK_START))
+		/* A node in standby starts its new volumes when it is online again. */
+		if (r == 0 && (TASKS(repair, side) & (TASK_START | TASK_VOLUMES)))
 			r = cluster_refresh_on(disk, side->name, repair->opts->deadline, err);
 	}
 	return r;

@@ -19,7 +19,15 @@ for role in Primary Secondary; do
 	ok "$role: the monitor has found the failure" traced "$since" disk-unreadable "$node"
 	ok "$role: ferry status says what to do" prints 'A failed disk|ferry repair' attention
 	must "$role: the disk can be replaced" replace_disk "$node"
-	repairs "$role: it is repaired" "$node"
+	if [ $role = Primary ]; then
+		repairs "$role: it is repaired" "$node"
+	else
+		admin "crm -w node standby $node" >/dev/null 2>&1
+		ferry "$node" repair --yes
+		expect_result "$role: a repair in standby creates the volume" 1 'is in standby'
+		admin "crm node online $node" >/dev/null 2>&1
+		must "$role: the resync follows" wait_until "that" 120 redundant vm1
+	fi
 	is "$role: it has the data" "$(replica_sums "$node")" "$sums"
 done
 
