@@ -18,6 +18,7 @@
 #include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
 #include "lib/util/xml.h"
 
 /*
@@ -92,12 +93,53 @@ static void report_owner_record(const struct cli *cli, const xmlNode *vm)
 			    cib_attr(vm, "id"), record);
 }
 
+/* Append WORD and a space before it, quoted if a shell would otherwise change it. */
+static void append_word(GString *command, const char *word)
+{
+	g_autofree char *quoted = g_shell_quote(word);
+
+	g_string_append_printf(command, " %s",
+			       g_regex_match_simple("^[\\w/.,:=@+-]+\\z", word, 0, 0) ? word
+										      : quoted);
+}
+
+/* Returns the command that adds VM again, with its parameters. The caller frees it. */
+static char *format_way_back(const xmlNode *vm)
+{
+	g_autofree struct domxml *def = read_guest_definition(vm);
+	const char *name = def->name[0] ? def->name : cib_id(vm);
+	g_autofree char *usual = g_strdup_printf(CONFIG_DIR "/%s.xml", name);
+	g_autoptr(GString) params = g_string_new(NULL);
+	GString *command = g_string_new("ferry configure");
+
+	append_word(command, name);
+	g_string_append(command, " --apply");
+	xml_for_each_match (pair, vm, "instance_attributes[not(rule)]/nvpair[@value!='']") {
+		const char *param = cib_attr(pair, "name"), *value = cib_attr(pair, "value");
+		g_autofree char *word = g_strconcat(param, "=", value, NULL);
+
+		if (g_str_equal(param, "config") && !g_str_equal(value, usual)) {
+			g_string_append(command, " --config");
+			append_word(command, value);
+		} else if (!g_strv_contains(ARGV("config", "gate", "domain"), param)) {
+			append_word(params, word);
+		}
+	}
+	if (params->len > 0) {
+		g_string_append(command, " --params");
+		append_word(command, params->str + 1);
+	}
+	return g_string_free(command, FALSE);
+}
+
 static void report_vm(const struct cli *cli, const xmlNode *vm)
 {
+	g_autofree char *command = format_way_back(vm);
+
 	if (cib_param(vm, "gate")[0])
 		log_info("its XML and the DRBD resource '%s' are kept; to run it again, or before "
-			 "ferry convert --to-plain, run: ferry configure %s --apply",
-			 cib_param(vm, "gate"), cib_attr(vm, "id"));
+			 "ferry convert --to-plain, run: %s",
+			 cib_param(vm, "gate"), command);
 	report_owner_record(cli, vm);
 }
 

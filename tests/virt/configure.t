@@ -132,7 +132,8 @@ cibadmin -C -o constraints -X "<rsc_location id='$ban' rsc='c-disk-redis'>
 	<rule id='$ban-rule' role='Promoted' score='-INFINITY'>
 	<expression id='$ban-expr-0' attribute='#uname' operation='ne' value='node2'/>
 	</rule></rsc_location>"
-refused "removing the ban on an outdated replica" 1 "outdated replica" remove redis --yes
+refused "removing the ban on an outdated replica" 1 \
+	"outdated replica.*run: crm resource start c-disk-redis;" remove redis --yes
 cibadmin --delete --xml-text "<rsc_location id='$ban'/>"
 check "without the ban it can be removed" ferry remove redis --dry-run
 wipe

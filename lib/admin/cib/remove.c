@@ -12,6 +12,7 @@
 #include "lib/cluster/pacemaker.h"
 #include "lib/fence/cib.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/util/run.h"
 #include "lib/util/xml.h"
@@ -76,17 +77,29 @@ static int await_state(const char *id, struct ferry_deadline deadline, bool *ret
 	}
 }
 
+/* The fence-peer handler's ban has the ID of the disk's clone at the end of its own. */
+static int refuse_outdated(const struct removal *removal, const char *ban, struct ferry_error *err)
+{
+	const char *disk = "";
+
+	ptr_array_for_each (const char, id, removal->resources)
+		if (g_str_has_suffix(ban, id) && strlen(id) > strlen(disk))
+			disk = id;
+	return error_fail(err, EBUSY,
+			  for_shell(
+				  "%s has an outdated replica, which %s keeps from being promoted; "
+				  "with all nodes online, run: crm resource start %s; then wait "
+				  "for the resync, or see \"Remove a guest\" in "
+				  "doc/howto/guests.md"),
+			  removal->vm, ban, disk);
+}
+
 /* Fail if a constraint may be the only record of where the newest data is. */
 static int check_bans(const struct removal *removal, struct ferry_error *err)
 {
 	ptr_array_for_each (const char, id, removal->constraints) {
 		if (g_str_has_prefix(id, FENCE_BAN_PREFIX))
-			return error_fail(err, EBUSY,
-					  "%s has an outdated replica, which %s keeps from being "
-					  "promoted; let the disk's resource run until DRBD has "
-					  "resynchronized it, or see "
-					  "\"Remove a guest\" in doc/howto/guests.md",
-					  removal->vm, id);
+			return refuse_outdated(removal, id, err);
 		if (g_str_has_prefix(id, OVERLAY_BAN_PREFIX))
 			return error_fail(err, EBUSY,
 					  "%s has a constraint for an overlay that is not merged; "

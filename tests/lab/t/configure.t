@@ -43,8 +43,13 @@ is "a disk that another resource needs is not removed" \
 	"error: other would stop with c-disk-vm1; first delete the constraint other-with-disk"
 admin 'crm configure delete other' >/dev/null 2>&1
 
+params() { admin "cibadmin -Q --xpath \"//primitive[@id='vm1']/instance_attributes\"" |
+	matching '<nvpair' cat | sed 's/ id="[^"]*"//' | sort; }
+admin 'crm -w resource param vm1 set migration_downtime 500' >/dev/null 2>&1
+before=$(params)
 since=$(now_ms)
 ferry node1 remove vm1 --yes
+way_back=$(echo "$output" | grep -o 'ferry configure .*')
 expect_result "ferry remove names the way back" 0 "run: ferry configure vm1 --apply"
 output=$(on node1 'virsh -q create /etc/ferry/vm1.xml' 2>&1)
 rc=$?
@@ -59,7 +64,8 @@ for node in $DATA_NODES; do
 		matching 'ferry|cs:' on "$node" 'dmsetup ls && cat /proc/drbd'
 done
 
-ok "the guest can be configured again" configure checkpoint
+ok "that command configures the guest again" on node1 "$way_back"
+is "with its parameters" "$(params)" "$before"
 ok "it runs" runs
 ok "it has resumed from its checkpoint" witness_since r0 "$since"
 
