@@ -12,6 +12,7 @@
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/superblock.h"
 #include "lib/drbd_agent/actions_priv.h"
+#include "lib/gate/device.h"
 #include "lib/gate/exclusion.h"
 #include "lib/util/detach.h"
 #include "lib/util/io.h"
@@ -84,6 +85,7 @@ static int detach_failed(const char *resource, int minor, struct ferry_error *er
 {
 	volumes_autounlock int lock = volumes_lock(resource, deadline_in(STEP_TIMEOUT_MS), err);
 	struct drbd_state state;
+	char holder[200];
 	int r;
 
 	if (lock < 0)
@@ -91,6 +93,10 @@ static int detach_failed(const char *resource, int minor, struct ferry_error *er
 	r = drbd_get_state(resource, deadline_in(STEP_TIMEOUT_MS), &state, err);
 	if (r < 0 || !drbd_fully_redundant(&state))
 		return r;
+	/* What bypasses the gate cannot be drained, and will meet the failure by itself. */
+	if (gate_resource_state(resource) != GATE_OPEN && state.role == DRBD_PRIMARY &&
+	    drbd_find_holder(&state, holder, sizeof holder))
+		return 0;
 	log_error("%s: the backing device of drbd%d cannot be read; detaching it", resource, minor);
 	trace_event("disk-unreadable", "%s", resource);
 	r = volumes_drain(resource, deadline_in(STEP_TIMEOUT_MS), err);
