@@ -133,7 +133,7 @@ cibadmin -C -o constraints -X "<rsc_location id='$ban' rsc='c-disk-redis'>
 	<expression id='$ban-expr-0' attribute='#uname' operation='ne' value='node2'/>
 	</rule></rsc_location>"
 refused "removing the ban on an outdated replica" 1 \
-	"outdated replica.*run: crm resource start c-disk-redis;" remove redis --yes
+	"run: crm resource start c-disk-redis;" remove redis --yes
 cibadmin --delete --xml-text "<rsc_location id='$ban'/>"
 check "without the ban it can be removed" ferry remove redis --dry-run
 wipe

@@ -30,7 +30,8 @@ writes_alone() {
 # The monitor would find this within a minute, unless it has just looked.
 lose_superblock() {
 	volume=/dev/vg0/$resource-drbd0
-	run "$victim" "touch /run/ferry/lock/$resource.reading" && break_superblock "$victim" "$volume"
+	run "$victim" "touch /run/ferry/lock/$resource.reading" &&
+		break_superblock "$victim" "$volume"
 }
 
 fault_failed_disk() { at_event lose_superblock && go_on; }

@@ -35,7 +35,7 @@ admin 'crm resource start vm1' >/dev/null 2>&1
 must "the guest starts" witness_ticks vg0 5 120
 wait_dc_idle 120
 
-# The guest's requests to the rest of the disk succeed. After a forced detach, that would be a panic.
+# The guest's requests to the rest of the disk succeed, which a forced detach would make a panic.
 node=$(locate_resource vm1) since=$(now_ms)
 must "a superblock fails" break_superblock "$node" /dev/vg0/vm1-drbd0
 must "the replica is stopped" await_disk_only_on "$(peer_of "$node")"
