@@ -59,7 +59,8 @@ has_equal_replicas() {
 # as after a restore. Without them, it may not any more.
 ledger_may_rewind() { echo "rewind ${2:-} ${3:-}" >>"$FERRY_LAB_DIR/witness.$1"; }
 
-# ledger_may_fail GUEST: its present boot may see errors, after which it acknowledges nothing
+# ledger_may_fail GUEST: its present boot may see errors, after which it acknowledges nothing. The
+# next boot may then miss those numbers, when it uses their sectors again 16 numbers later.
 ledger_may_fail() { echo doomed >>"$FERRY_LAB_DIR/witness.$1"; }
 
 # ledger_is_sound GUEST: it has lost no acknowledged write, has never run twice or with old memory,
@@ -68,8 +69,9 @@ ledger_is_sound() {
 	awk 'function fail(why) { print FILENAME ":" NR ": " why ": " $0; bad = 1; exit }
 	$1 == "rewind" { first = $2; last = $3; next }
 	$1 == "doomed" { doomed = boot; next }
-	$3 != 0 && $1 == doomed { next }
-	$3 != 0 { fail("the guest has seen errors") }
+	$3 != 0 && $1 == doomed { failed[$2 + 16]; next }
+	$2 in failed && $3 == holes[$1] + 1 { holes[$1]++ }
+	$3 != holes[$1] + 0 { fail("the guest has seen errors") }
 	$1 != boot && seen[$1]++ { fail("an earlier boot runs again") }
 	$1 != boot && $2 > first && $2 <= last { number = 0 }
 	$2 <= number { fail("it had acknowledged " number) }
