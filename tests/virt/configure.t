@@ -127,7 +127,7 @@ guest=
 load "$examples/container.crm" >/dev/null 2>&1
 ferry remove redis --dry-run
 expect_output "a container is removed with its file system and disk" "redis fs-redis c-disk-redis"
-ban=drbd-fence-by-handler-r0-c-disk-redis
+ban=drbd-fence-by-handler-r0-renamed
 cibadmin -C -o constraints -X "<rsc_location id='$ban' rsc='c-disk-redis'>
 	<rule id='$ban-rule' role='Promoted' score='-INFINITY'>
 	<expression id='$ban-expr-0' attribute='#uname' operation='ne' value='node2'/>

@@ -77,14 +77,11 @@ static int await_state(const char *id, struct ferry_deadline deadline, bool *ret
 	}
 }
 
-/* The fence-peer handler's ban has the ID of the disk's clone at the end of its own. */
 static int refuse_outdated(const struct removal *removal, const char *ban, struct ferry_error *err)
 {
-	const char *disk = "";
+	g_autofree char *xpath = g_strdup_printf("//constraints/*[@id='%s']", ban);
+	const char *disk = cib_attr(xml_xpath_node(removal->primitive, xpath), "rsc");
 
-	ptr_array_for_each (const char, id, removal->resources)
-		if (g_str_has_suffix(ban, id) && strlen(id) > strlen(disk))
-			disk = id;
 	return error_fail(err, EBUSY,
 			  for_shell(
 				  "%s has an outdated replica, which %s keeps from being promoted; "
