@@ -93,14 +93,11 @@ static void report_owner_record(const struct cli *cli, const xmlNode *vm)
 			    cib_attr(vm, "id"), record);
 }
 
-/* Append WORD and a space before it, quoted if a shell would otherwise change it. */
 static void append_word(GString *command, const char *word)
 {
-	g_autofree char *quoted = g_shell_quote(word);
+	g_autofree char *quoted = shell_word(word);
 
-	g_string_append_printf(command, " %s",
-			       g_regex_match_simple("^[\\w/.,:=@+-]+\\z", word, 0, 0) ? word
-										      : quoted);
+	g_string_append_printf(command, " %s", quoted);
 }
 
 /* Returns the command that adds VM again, with its parameters. The caller frees it. */

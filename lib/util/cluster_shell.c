@@ -4,6 +4,7 @@
 #include "lib/util/cluster_shell.h"
 
 #include <glib.h>
+#include <string.h>
 
 /* These apply in order. The last two cover the commands that the shells spell alike. */
 static const struct {
@@ -43,4 +44,11 @@ const char *for_shell(const char *text)
 	for (size_t i = 0; i < G_N_ELEMENTS(commands); i++)
 		g_string_replace(translated, commands[i].crm, commands[i].pcs, 0);
 	return g_intern_string(translated->str);
+}
+
+char *shell_word(const char *word)
+{
+	const size_t plain = strspn(word, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "_/.,:=@+-");
+
+	return plain > 0 && !word[plain] ? g_strdup(word) : g_shell_quote(word);
 }

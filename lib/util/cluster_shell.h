@@ -15,3 +15,6 @@ void cluster_shell_use_pcs(bool pcs);
  * arguments, and is valid as long as TEXT.
  */
 const char *for_shell(const char *text) __attribute__((format_arg(1)));
+
+/* WORD for a printed command: quoted only if a shell would change it. The caller frees it. */
+char *shell_word(const char *word);

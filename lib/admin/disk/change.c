@@ -10,6 +10,7 @@
 #include "lib/admin/replica/replica.h"
 #include "lib/drbd/hosts.h"
 #include "lib/owner/record.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/json_fields.h"
 #include "lib/util/units.h"
 #include "lib/util/xml.h"
@@ -43,8 +44,7 @@ struct json_object *disk_change_to_json(const struct disk_change *change)
 {
 	static const char *const verbs[] = { "add", "grow", "remove" };
 	struct json_object *obj = json_object_new_object(), *places = json_add_array(obj, "places");
-	g_autofree char *word = name_valid(change->domain) ? g_strdup(change->domain)
-							   : g_shell_quote(change->domain);
+	g_autofree char *word = shell_word(change->domain);
 	g_autoptr(GString) command = g_string_new(NULL);
 
 	g_string_printf(command, "ferry disk %s %s %s", verbs[change->action], word,

@@ -10,6 +10,7 @@
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/owner/disk.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/log.h"
 #include "lib/util/statefile.h"
 #include "lib/util/xml.h"
@@ -309,7 +310,7 @@ enum job_state job_get_state(const struct job_entry *entry, const char *self,
 struct json_object *job_describe(const struct job_entry *entry, enum job_state state)
 {
 	const char *domain = entry->domain, *command = kinds[entry->kind].command;
-	g_autofree char *word = name_valid(domain) ? g_strdup(domain) : g_shell_quote(domain);
+	g_autofree char *word = shell_word(domain);
 	g_autofree char *finish = g_strdup_printf("ferry %s %s", kinds[entry->kind].finish, word);
 	g_autofree char *id = format_id(domain);
 	g_autoptr(GString) text = g_string_new(NULL);

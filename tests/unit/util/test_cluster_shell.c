@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <glib.h>
 #include <cmocka.h>
 
 #include "lib/util/cluster_shell.h"
@@ -22,10 +23,28 @@ static void test_translation(void **state)
 			    "pcs resource restart a; pcs resource enable b");
 }
 
+static void expect_word(const char *word, const char *expected)
+{
+	g_autofree char *printed = shell_word(word);
+
+	assert_string_equal(printed, expected);
+}
+
+static void test_words(void **state)
+{
+	expect_word("web-1.example", "web-1.example");
+	expect_word("store=/srv/a,b", "store=/srv/a,b");
+	expect_word("", "''");
+	expect_word("my guest", "'my guest'");
+	expect_word("$HOME;\n", "'$HOME;\n'");
+	expect_word("it's", "'it'\\''s'");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_translation),
+		cmocka_unit_test(test_words),
 	};
 
 	return cmocka_run_group_tests_name("cluster_shell", tests, NULL, NULL);
