@@ -141,6 +141,9 @@ bool drbd_all_uptodate(const struct drbd_state *state);
  */
 bool drbd_fully_redundant(const struct drbd_state *state);
 
+/* As drbd_fully_redundant(), but one such peer is enough. */
+bool drbd_has_second_replica(const struct drbd_state *state);
+
 /*
  * What must hold throughout a migration. As drbd_fully_redundant(), but a local disk may be
  * Diskless, since all writes are then on the peers. RET_REASON lists the problems, or is "".

@@ -273,6 +273,18 @@ static uint64_t mismatch_kib(const struct drbd_state *state)
 	return kib;
 }
 
+bool drbd_has_second_replica(const struct drbd_state *state)
+{
+	drbd_for_each_peer (peer, state) {
+		struct drbd_state pair = *state;
+
+		drbd_state_select_peer(&pair, peer->node_id);
+		if (drbd_fully_redundant(&pair))
+			return true;
+	}
+	return false;
+}
+
 bool drbd_follows_primary(const struct drbd_state *state)
 {
 	drbd_for_each_peer (peer, state) {

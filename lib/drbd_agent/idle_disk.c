@@ -91,7 +91,7 @@ static int detach_failed(const char *resource, int minor, struct ferry_error *er
 	if (lock < 0)
 		return lock;
 	r = drbd_get_state(resource, deadline_in(STEP_TIMEOUT_MS), &state, err);
-	if (r < 0 || !drbd_fully_redundant(&state))
+	if (r < 0 || !drbd_has_second_replica(&state))
 		return r;
 	/* What bypasses the gate cannot be drained, and will meet the failure by itself. */
 	if (gate_resource_state(resource) != GATE_OPEN && state.role == DRBD_PRIMARY &&
@@ -132,7 +132,7 @@ void drbd_agent_check_idle_disks(const struct drbd_agent_opts *opts, const struc
 {
 	struct check check = { opts, state };
 
-	if (opts->daemonize && !drbd_is_tiebreaker(state) && drbd_fully_redundant(state) &&
+	if (opts->daemonize && !drbd_is_tiebreaker(state) && drbd_has_second_replica(state) &&
 	    !statefile_is_recent(&reading_file, opts->resource, INTERVAL_S))
 		call_or_warn(detach_run, worker_main, &check);
 }

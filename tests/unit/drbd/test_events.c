@@ -182,6 +182,29 @@ static void test_9(void **state)
 	assert_true(drbd_any_peer_primary(&drbd));
 }
 
+static void test_second_replica(void **state)
+{
+	struct drbd_state drbd;
+
+	(void)state;
+	init_drbd9(&drbd);
+	assert_true(drbd_has_second_replica(&drbd));
+	feed_line(&drbd, "change peer-device name:web peer-node-id:1 volume:5 peer-disk:Outdated");
+	assert_false(drbd_has_second_replica(&drbd)); /* gamma is a tiebreaker */
+
+	/* Gamma gets a replica. */
+	feed_line(&drbd, "change peer-device name:web peer-node-id:2 volume:0 peer-disk:UpToDate "
+			 "peer-client:no");
+	assert_false(drbd_has_second_replica(&drbd));
+	feed_line(&drbd, "change peer-device name:web peer-node-id:2 volume:5 peer-disk:UpToDate "
+			 "peer-client:no");
+	assert_true(drbd_has_second_replica(&drbd));
+	assert_false(drbd_fully_redundant(&drbd));
+
+	feed_line(&drbd, "change device name:web volume:0 disk:Outdated");
+	assert_false(drbd_has_second_replica(&drbd));
+}
+
 static void test_new_resource(void **state)
 {
 	static const char *const lines[] = {
@@ -307,7 +330,7 @@ int main(void)
 		cmocka_unit_test(test_84_recorded),	cmocka_unit_test(test_9),
 		cmocka_unit_test(test_new_resource),	cmocka_unit_test(test_unrelated_events),
 		cmocka_unit_test(test_malformed_lines), cmocka_unit_test(test_verification),
-		cmocka_unit_test(test_mismatch),
+		cmocka_unit_test(test_mismatch),	cmocka_unit_test(test_second_replica),
 	};
 
 	return cmocka_run_group_tests_name("drbd_events", tests, NULL, NULL);
