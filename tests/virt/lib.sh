@@ -162,8 +162,16 @@ printf '%s\n' 'auth_unix_rw = "none"' 'auth_unix_ro = "none"' >/etc/libvirt/libv
 printf '%s\n' 'security_driver = "none"' 'remember_owner = 0' 'namespaces = []' \
 	'cgroup_controllers = []' 'stdio_handler = "file"' >/etc/libvirt/qemu.conf
 sed "s|@helper@|$builddir/ferry-vm|" "$srcdir/agents/agent.in" >/run/agent-vm
-ln -sf "$builddir/ferry-vm" /usr/sbin/ferry-vm
-ln -sf "$builddir/ferry-vm" /usr/local/sbin/ferry-vm
+
+# The programs call each other in the configured directory. With make distcheck that lies in the
+# source tree, which is not private.
+# shellcheck disable=SC2016 # for make
+sbindir=$(MAKEFLAGS='' make -s -C "$builddir" --eval 'sbindir: ; @echo $(sbindir)' sbindir) &&
+	mkdir -p "$sbindir" || exit 99
+[ "$(findmnt -n -o TARGET -T "$sbindir")" = / ] || mount -t tmpfs -o mode=755 sbin "$sbindir"
+# install_as NAME FILE: there, and in the PATH
+install_as() { ln -sf "$2" "$sbindir/$1" && ln -sf "$2" "/usr/local/sbin/$1"; }
+install_as ferry-vm "$builddir/ferry-vm"
 
 rm -rf /var/lib/pacemaker/cib/* /var/lib/corosync/*
 cat >/etc/corosync/corosync.conf <<EOF

@@ -45,8 +45,7 @@ start() {
 rm -rf /root/.ssh /etc/ssh/ssh_config.d/*
 mkdir -p /root/.ssh /srv/shared /srv/local /srv/node1 /var/lib/ferry /var/lib/libvirt/images \
 	/var/log/libvirt /etc/libvirt/hooks /etc/libvirt/qemu /etc/ferry
-ln -sf "$builddir/ferry" /usr/sbin/ferry
-ln -sf "$builddir/ferry" /usr/local/sbin/ferry
+install_as ferry "$builddir/ferry"
 ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
 cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
 echo "* $(cat /root/.ssh/id_ed25519.pub)" >/root/.ssh/known_hosts
@@ -366,9 +365,9 @@ with_tpm() {
 	#!/bin/bash
 	exec "$builddir/ferry" "\$@" < <(sed -u 's|"live_xml"|"tpm":$tpm,&|')
 	EOF
-	for dir in /usr/sbin /usr/local/sbin; do ln -sf /srv/shared/filter "$dir/ferry"; done
+	install_as ferry /srv/shared/filter
 	ferry migrate vm1 --to-cluster node2 --dry-run
-	for dir in /usr/sbin /usr/local/sbin; do ln -sf "$builddir/ferry" "$dir/ferry"; done
+	install_as ferry "$builddir/ferry"
 	rm "$1/tpm.ferry-$id"
 }
 start "$(image /srv/shared/vm1.img)"
