@@ -21,6 +21,7 @@ head -c 128 /dev/urandom >"$tmp/other"
 chmod 400 "$tmp/other"
 xfer send "$tmp/dump" --key "$tmp/other"; rc=$?
 check_fails "a different key is refused" "peer has a different key"
+until_true 120 no_sessions # It answers before it logs.
 check_contains "ferryd logs the key mismatch" "$tmp/log" "peer has a different key"
 xfer send "$tmp/dump" --key "$tmp/none"; rc=$?
 check_fails "a missing key is reported" "create it with corosync-keygen"
