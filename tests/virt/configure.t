@@ -305,11 +305,16 @@ remove_meeting() {
 	kill -CONT $!
 	wait $! && return $added
 }
-remove_meeting "$ban"
-expect_output "a ban that is set during the stop ends the removal" "has an outdated replica"
-check "and is kept" cibadmin -Q --xpath "//rsc_location[@id='$ban']"
-cibadmin -D -X "<rsc_location id='$ban'/>"
-check "remove succeeds, also if another constraint is added meanwhile" remove_meeting late
+if grep -q /run/ferry/test "$builddir/ferry"; then
+	remove_meeting "$ban"
+	expect_output "a ban that is set during the stop ends the removal" "has an outdated replica"
+	check "and is kept" cibadmin -Q --xpath "//rsc_location[@id='$ban']"
+	cibadmin -D -X "<rsc_location id='$ban'/>"
+	check "remove succeeds, also if another constraint is added meanwhile" remove_meeting late
+else
+	skip "constraints that appear during a removal" "needs --enable-fault-injection"
+	check "remove succeeds" ferry remove vm1 --yes
+fi
 check "the guest has stopped" not qemu_pid vm1
 silent "nothing is left in the configuration" \
 	"$(cibadmin -Q >/dev/null || echo "the CIB cannot be read"; meaning | grep .)"
