@@ -16,8 +16,8 @@ redis_file_system || bail_out "no file system"
 # shellcheck disable=SC2016 # expanded on the node
 profile_on() { on "$1" 'cat /proc/$(pgrep -x redis-server)/attr/current'; }
 
-# status_shows PATTERN. On a busy emulated node, root's login can take longer than ferry status waits
-# for a report. It then rightly draws no conclusion, so ask again.
+# status_shows PATTERN. On a busy emulated node, root's login can take longer than ferry status
+# waits for a report. It then rightly draws no conclusion, so ask again.
 status_shows() {
 	wait_until "that" 60 prints "$1" on "$at" 'ferry status redis || :' ||
 		{ on "$at" 'ferry status redis'; return 1; }
