@@ -12,16 +12,12 @@ REDIS_IP=fd77::100
 ip -n "$NETNS" address add fd77::254/64 dev br-cluster nodad || bail_out "no IPv6"
 redis_image --subnet fd77::/64 --ipv6 || bail_out "no image"
 redis_file_system || bail_out "no file system"
+# The first login starts root's systemd. On an emulated node that can take longer than ferry status
+# waits for a report, so start it now and keep it.
+on_each "$NODES" 'loginctl enable-linger root && systemctl start user@0' || bail_out "no lingering"
 
 # shellcheck disable=SC2016 # expanded on the node
 profile_on() { on "$1" 'cat /proc/$(pgrep -x redis-server)/attr/current'; }
-
-# status_shows PATTERN. On a busy emulated node, root's login can take longer than ferry status
-# waits for a report. It then rightly draws no conclusion, so ask again.
-status_shows() {
-	wait_until "that" 60 prints "$1" on "$at" 'ferry status redis || :' ||
-		{ on "$at" 'ferry status redis'; return 1; }
-}
 
 # moves KIND PROFILE: to the other node
 moves() {
@@ -53,10 +49,12 @@ run_on "$(peer_of "$at")" "$discard"
 expect_result "podman: the other node refuses a discard while it runs" 1 "Pacemaker has it on $at"
 admin 'crm_resource -r redis --meta -p target-role -v Stopped' >/dev/null && wait_cluster_idle 600
 ssh_up
-ok "podman: ferry status shows its checkpoint on DRBD" status_shows "old, on $at"
+ferry "$at" status redis
+ok "podman: ferry status shows its checkpoint on DRBD" prints "old, on $at" echo "$output"
 run_on "$(peer_of "$at")" "$discard"
 expect_result "podman: the other node discards that" 0 "will not be restored"
-ok "podman: ferry status calls it stale" status_shows "stale, on $at"
+ferry "$at" status redis
+ok "podman: ferry status calls it stale" prints "stale, on $at" echo "$output"
 must "podman: ferry remove" admin -t 600 'ferry remove redis --yes'
 
 for node in $NODES; do
