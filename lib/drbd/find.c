@@ -212,26 +212,30 @@ const struct drbd_peer *drbd_find_marked_peer(const struct drbd_state *state)
 
 bool drbd_may_have_incomplete_resync(const struct drbd_state *state)
 {
-	unsigned int replicas = 0;
-
-	drbd_for_each_peer (peer, state)
-		replicas += !drbd_peer_is_tiebreaker(peer);
-	/* Between two Secondaries, marks can also stem from the writes of a third replica. */
-	return (state->role == DRBD_PRIMARY || replicas == 1) && drbd_all_uptodate(state) &&
-	       find_peer(state, DRBD_SECONDARY, keeps_marks);
+	/* Between two Secondaries, marks can also stem from the writes of a Primary. */
+	return (state->role == DRBD_PRIMARY || !drbd_any_peer_primary(state)) &&
+	       drbd_all_uptodate(state) && find_peer(state, DRBD_SECONDARY, keeps_marks);
 }
 
-/* Whether the last change of the replication state that LOG shows after PREFIX is that bad end. */
-static bool ended_without_replication(const char *log, const char *prefix)
+/*
+ * Whether the last change of the replication state that LOG shows after PREFIX ends a resync from
+ * this node that has left blocks behind, or has not replicated the writes. DRBD warns of the former
+ * just before that change. Source: drbd_resync_finished() in drbd_sender.c.
+ */
+static bool ended_incompletely(const char *log, const char *prefix)
 {
-	bool found = false;
+	bool found = false, has_blocks_left = false;
 
 	while ((log = strstr(log, prefix))) {
 		g_autofree char *line = g_strndup(log, strcspn(log, "\n"));
 
-		if (strstr(line, " repl( "))
+		if (strstr(line, " expected n_oos:"))
+			has_blocks_left = true;
+		if (strstr(line, " repl( ")) {
 			found = strstr(line, "SyncS") && strstr(line, " -> Established )") &&
-				strstr(line, " replication( no -> yes )");
+				(has_blocks_left || strstr(line, " replication( no -> yes )"));
+			has_blocks_left = false;
+		}
 		log += strlen(prefix);
 	}
 	return found;
@@ -248,7 +252,7 @@ void drbd_note_incomplete_resyncs(const char *log, struct drbd_state *state)
 						local->volume, local->minor, peer->name);
 
 			if (peer->role == DRBD_SECONDARY && remote && keeps_marks(remote) &&
-			    ended_without_replication(log, prefix)) {
+			    ended_incompletely(log, prefix)) {
 				remote->disk = DRBD_OUTDATED;
 				remote->missed_writes = true;
 			}

@@ -82,7 +82,7 @@ bool drbd_find_unknown_volume(const char *log, const char *resource, const struc
 bool drbd_may_have_incomplete_resync(const struct drbd_state *state);
 
 /*
- * Call such a volume of a peer Outdated if the kernel's LOG shows that the marks are writes which
- * it has missed in its resync, and not a verification's. See doc/design/drbd9.md.
+ * Call such a volume of a peer Outdated if the kernel's LOG shows that the marks are blocks which
+ * its resync has missed, and not a verification's. See doc/design/drbd9.md.
  */
 void drbd_note_incomplete_resyncs(const char *log, struct drbd_state *state);

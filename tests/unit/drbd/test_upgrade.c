@@ -202,6 +202,8 @@ static void test_resync_that_does_not_begin(void **state)
 	" n1: pdsk( Inconsistent -> UpToDate ) repl( SyncSource -> Established ) " rest \
 	"[resync-finished]\n"
 #define BAD_END(volume) RESYNC_END(volume, "replication( no -> yes ) ")
+#define BLOCKS_LEFT "drbd r0/0 drbd1 n1: expected n_oos:3073 to be 0\n"
+#define PAUSED_END(state) "drbd r0/0 drbd1 n1: repl( " state " -> Established ) [resync-finished]\n"
 #define VERIFIED "drbd r0/0 drbd1 n1: repl( VerifyS -> Established ) [resync-finished]\n"
 
 static bool is_resynced_again(const char *change, const char *log)
@@ -229,6 +231,19 @@ static void test_incomplete_resync(void **state)
 	assert_false(is_resynced_again("device volume:0 disk:Failed", BAD_END("0 drbd1")));
 	assert_false(is_resynced_again("peer-device peer-node-id:0 volume:0 out-of-sync:0",
 				       BAD_END("0 drbd1")));
+}
+
+static void test_resync_with_blocks_left(void **state)
+{
+	assert_true(is_resynced_again("-", BLOCKS_LEFT PAUSED_END("PausedSyncS")));
+	assert_true(is_resynced_again("-", BLOCKS_LEFT RESYNC_END("0 drbd1", "")));
+	assert_true(is_resynced_again("resource role:Secondary",
+				      BLOCKS_LEFT PAUSED_END("PausedSyncS")));
+	assert_false(is_resynced_again("-", PAUSED_END("PausedSyncS")));
+	assert_false(is_resynced_again("-", BLOCKS_LEFT PAUSED_END("PausedSyncT")));
+	assert_false(is_resynced_again("-", BLOCKS_LEFT PAUSED_END("PausedSyncS") VERIFIED));
+	assert_false(is_resynced_again("-", BLOCKS_LEFT PAUSED_END("PausedSyncS")
+						    RESYNC_END("0 drbd1", "")));
 }
 
 #define CONNECTING "drbd r0 peer: conn( Unconnected -> Connecting ) [connecting]\n"
@@ -269,6 +284,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_files),
 		cmocka_unit_test(test_incomplete_resync),
+		cmocka_unit_test(test_resync_with_blocks_left),
 		cmocka_unit_test(test_volume_that_the_peer_lacks),
 		cmocka_unit_test(test_generations),
 		cmocka_unit_test(test_metadata),

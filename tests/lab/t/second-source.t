@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# A replica that finishes a resync from a second source calls itself UpToDate, although the first
+# one still has blocks for it (doc/design/drbd9.md).
+# lab: three-hosts
+# drbd: 9
+
+. "${FERRY_LAB:?}/lib.sh"
+test_lab second-source
+{ ssh_up && vg_up && plain_witness node1 vm1; } || bail_out "the ordinary guest does not start"
+vg_watch
+{ convert_guest node1 vm1 --peer node2 --peer node3 --network 10.78.0.0/24 &&
+	replicas_whole; } >/dev/null || bail_out "the guest cannot be converted"
+
+status_has() { prints "$1" on node1 'drbdsetup status --statistics vm1'; }
+handler_has_ended() { on node1 '! pgrep -x ferry-fence'; }
+# The second resync would clear a mark that is near the blocks which the guest writes.
+damage_block() {
+	on node3 'echo old |
+		dd of=/dev/vg0/vm1-drbd0 bs=4k seek=3500 conv=sync oflag=direct status=none'
+}
+
+# overtake_resync WHAT: node1 is to mend a block of node3, but node2 connects to that meanwhile
+overtake_resync() {
+	must "$1: a block is damaged" damage_block
+	on node1 'drbdadm verify vm1:node3/0'
+	must "$1: node1 marks it" wait_until "that" 60 status_has 'out-of-sync:[1-9]'
+	wait_until "the end of the verification" 60 no status_has Verify
+	cut_between node2 node3
+	must "$1: the others are apart" wait_until "that" 60 \
+		prints_exactly Connecting on node3 'drbdadm cstate vm1:node2'
+	# The pause stands for a resync that takes long.
+	on node1 'dmesg -C; drbdadm pause-sync vm1:node3/0 &&
+		drbdsetup invalidate-remote vm1 2 0 --reset-bitmap=no'
+	must "$1: node3 waits for it" wait_until "that" 60 status_has PausedSyncS
+	since=$(now_ms)
+	heal_between node2 node3
+	must "$1: DRBD ends that resync with blocks left" wait_until "that" 60 \
+		prints 'node3: expected n_oos' on node1 dmesg
+	ok "$1: another one is started" \
+		wait_until "that" 30 traced "$since" "resync-started vm1: node3"
+	wait_until "the handler to end" 60 handler_has_ended
+}
+
+resume_resync() {
+	on node1 'drbdadm resume-sync vm1:node3/0'
+	ok "$1: the marks go" wait_until "that" 30 no status_has 'out-of-sync:[1-9]'
+}
+
+overtake_resync Primary
+ok "Primary: node3 is banned" replicas_exempt "node1 node2"
+none "Primary: it has not been readmitted" matching ' (unbanned|readmitting) ' timeline "$since"
+resume_resync Primary
+ok "Primary: the replicas are identical" vg_replicas_identical node2 node3
+stop_if_failed
+must "Primary: all replicas are back" replicas_whole
+
+admin 'crm resource demote c-disk-vm1' >/dev/null 2>&1
+must "no node is Primary" wait_until "that" 300 no status_has Primary
+overtake_resync Secondary
+resume_resync Secondary
+admin 'crm resource start c-disk-vm1' >/dev/null 2>&1
+must "the guest starts" wait_until "that" 120 prints node locate_resource gate-vm1
+ok "Secondary: the replicas are identical" vg_replicas_identical node2 node3
+ok "Secondary: all replicas are back" replicas_whole
+test_end
