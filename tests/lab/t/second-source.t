@@ -49,7 +49,7 @@ resume_resync() {
 
 overtake_resync Primary
 ok "Primary: node3 is banned" replicas_exempt "node1 node2"
-none "Primary: it has not been readmitted" matching ' (unbanned|readmitting) ' timeline "$since"
+ok "Primary: it has not been readmitted" no traced "$since" " (unbanned|readmitting) "
 resume_resync Primary
 ok "Primary: the replicas are identical" vg_replicas_identical node2 node3
 stop_if_failed
