@@ -14,6 +14,7 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/cluster/quorum.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
@@ -43,6 +44,7 @@
 
 static const struct statefile score_cache = { STATEFILE_RUN "/score", "", NULL };
 static const struct statefile attribute_cache = { STATEFILE_RUN "/attribute", "", NULL };
+static const struct statefile cache_lock = { STATEFILE_LOCK, ".attribute", NULL };
 
 int cluster_get_membership(struct ferry_deadline deadline, struct cluster_membership *ret_members,
 			   struct ferry_error *err)
@@ -275,6 +277,21 @@ static bool is_cached(const struct statefile *cache, const char *key, const char
 	return strcmp(cached ? cached : "", value) == 0;
 }
 
+/*
+ * An action and a background process may write the same attribute. Unless they take turns, the
+ * cache can end with one value and pacemaker-attrd with the other. *RET_LOCK is negative if there
+ * can be no lock, as on a full file system, where there is no cache either.
+ */
+static int lock_cache(const char *key, struct ferry_deadline deadline, int *ret_lock,
+		      struct ferry_error *err)
+{
+	*ret_lock = statefile_lock(&cache_lock, key, LOCK_EX, deadline, NULL);
+	if (*ret_lock == -EWOULDBLOCK)
+		return error_fail(err, ETIMEDOUT, "%s: another process is still setting its value",
+				  key);
+	return 0;
+}
+
 /* Set the score, and cache it. The VALUE "-1" deletes the score. */
 static int write_score(const char *rsc, const char *value, struct ferry_deadline deadline,
 		       struct ferry_error *err)
@@ -286,8 +303,11 @@ static int write_score(const char *rsc, const char *value, struct ferry_deadline
 	g_autofree char *instance = g_strconcat("OCF_RESOURCE_INSTANCE=", rsc, NULL);
 	const char *const env[] = { instance, NULL };
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r;
+	ferry_autoclose int lock = -1;
+	int r = lock_cache(rsc, deadline, &lock, err);
 
+	if (r < 0)
+		return r;
 	cluster_invalidate_promotion(rsc); /* a write that times out may still take effect */
 	r = run_checked_env(argv, env, deadline, NULL, err);
 	if (r < 0)
@@ -357,6 +377,7 @@ int cluster_set_attribute(const char *name, const char *value, bool force,
 			  struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const char *action = value ? "--update" : "--delete";
+	ferry_autoclose int lock = -1;
 	bool changed;
 	int r;
 
@@ -365,6 +386,9 @@ int cluster_set_attribute(const char *name, const char *value, bool force,
 	changed = !is_cached(&attribute_cache, name, value ? value : "");
 	if (!changed && !(force && value))
 		return 0;
+	r = lock_cache(name, deadline, &lock, err);
+	if (r < 0)
+		return r;
 	/* A write that times out may still take effect, and no file would mean "deleted". */
 	statefile_write(&attribute_cache, name, "?", NULL);
 	r = RUN(deadline, NULL, err, "attrd_updater", "--name", name, action, value);

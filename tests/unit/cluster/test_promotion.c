@@ -19,6 +19,7 @@ static struct {
 	char score[16]; /* "" if there is none */
 	int queries, writes, query_result;
 	void (*meanwhile)(void); /* what another process does while the answer is on its way */
+	void (*after_write)(void); /* likewise, before the next writer has updated its cache */
 } cib;
 
 static void on_sleep(void)
@@ -76,10 +77,22 @@ WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_dea
 	return xml_read_doc(xml, strlen(xml), 1000, "CIB", ret_doc, err);
 }
 
+static void store(const char *value)
+{
+	void (*after_write)(void) = cib.after_write;
+
+	g_strlcpy(cib.score, value ? value : "", sizeof cib.score);
+	cib.writes++;
+	cib.after_write = NULL;
+	if (after_write)
+		after_write();
+}
+
 WRAP(int, run_checked, const char *const argv[], struct ferry_deadline deadline, char **ret_out,
      struct ferry_error *err)
 {
-	assert_string_equal(argv[1], "--refresh");
+	if (!g_str_equal(argv[1], "--refresh"))
+		store(argv[4]);
 	return 0;
 }
 
@@ -87,8 +100,7 @@ WRAP(int, run_checked_env, const char *const argv[], const char *const env[],
      struct ferry_deadline deadline, char **ret_out, struct ferry_error *err)
 {
 	assert_string_equal(argv[3], argv[4] ? "--update" : "--delete");
-	g_strlcpy(cib.score, argv[4] ? argv[4] : "", sizeof cib.score);
-	cib.writes++;
+	store(argv[4]);
 	return 0;
 }
 
@@ -183,6 +195,39 @@ static void test_change_during_restore(void **state)
 	assert_string_equal(cib.score, "5");
 }
 
+static void try_to_delete_score(void)
+{
+	set(-1);
+}
+
+static void test_concurrent_scores(void **state)
+{
+	cib.after_write = try_to_delete_score;
+	assert_int_equal(set(200), 0);
+	assert_int_equal(set(200), 0);
+	assert_string_equal(cib.score, "200");
+	assert_int_equal(set(-1), 0);
+	assert_string_equal(cib.score, "");
+}
+
+static int set_attribute(const char *value)
+{
+	return cluster_set_attribute("state", value, false, deadline_in(10000), NULL);
+}
+
+static void try_to_delete_attribute(void)
+{
+	set_attribute(NULL);
+}
+
+static void test_concurrent_attributes(void **state)
+{
+	cib.after_write = try_to_delete_attribute;
+	assert_int_equal(set_attribute("degraded"), 1);
+	assert_int_equal(set_attribute("degraded"), 0);
+	assert_string_equal(cib.score, "degraded");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -192,6 +237,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_change_during_timeout, set_up, run_teardown),
 		cmocka_unit_test_setup_teardown(test_change_during_check, set_up, run_teardown),
 		cmocka_unit_test_setup_teardown(test_change_during_restore, set_up, run_teardown),
+		cmocka_unit_test_setup_teardown(test_concurrent_scores, set_up, run_teardown),
+		cmocka_unit_test_setup_teardown(test_concurrent_attributes, set_up, run_teardown),
 	};
 
 	return cmocka_run_group_tests_name("promotion", tests, NULL, NULL);
