@@ -152,26 +152,41 @@ int drbd_get_size_option(const char *resource, int volume, struct ferry_deadline
 			  volume);
 }
 
+static int get_gi(const char *resource, const struct drbd_volume *vol, const struct drbd_peer *peer,
+		  struct ferry_deadline deadline, char **ret_line, struct ferry_error *err)
+{
+	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
+	g_autofree char *volume = g_strdup_printf("%d", vol->volume);
+	g_autofree char *minor = g_strdup_printf("%d", vol->minor);
+
+	if (drbd_module_major() == 8)
+		return RUN(deadline, ret_line, err, drbd_setup_program(), "get-gi", minor);
+	return RUN(deadline, ret_line, err, "drbdsetup", "get-gi", resource, id, volume);
+}
+
 int drbd_get_history(const struct drbd_state *state, const struct drbd_peer *peer,
 		     struct ferry_deadline deadline, char **ret_history, struct ferry_error *err)
 {
-	g_autofree char *id = g_strdup_printf("%d", peer->node_id);
 	g_autoptr(GString) history = g_string_new(NULL);
 
-	drbd_for_each_volume (vol, state) {
-		g_autofree char *volume = g_strdup_printf("%d", vol->volume);
+	drbd_for_each_volume (volume, state) {
 		g_autofree char *line = NULL;
-		g_autofree char *minor = g_strdup_printf("%d", vol->minor);
-		int r;
+		int r = get_gi(state->resource, volume, peer, deadline, &line, err);
 
-		if (drbd_module_major() == 8)
-			r = RUN(deadline, &line, err, drbd_setup_program(), "get-gi", minor);
-		else
-			r = RUN(deadline, &line, err, "drbdsetup", "get-gi", state->resource, id,
-				volume);
 		if (r < 0)
 			return r;
-		g_string_append_printf(history, "%s\n", g_strchomp(line));
+		g_string_append(history, g_strchomp(line));
+		drbd_for_each_peer (other, state) {
+			g_autofree char *others = NULL;
+
+			if (other->node_id == peer->node_id)
+				continue;
+			r = get_gi(state->resource, volume, other, deadline, &others, err);
+			if (r < 0)
+				return r;
+			g_string_append_printf(history, " %s", g_strchomp(others));
+		}
+		g_string_append_c(history, '\n');
 	}
 	*ret_history = g_strdup(history->str);
 	return 0;

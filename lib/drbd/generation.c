@@ -48,12 +48,24 @@ char *drbd_generation_of(const char *history)
 	return generation->len > 0 ? g_strdup(generation->str) : NULL;
 }
 
-static bool volume_includes(const char *line, uint64_t uuid)
+/* Whether the first output of get-gi in LINE has UUID. */
+static bool record_includes(const char *line, uint64_t uuid)
 {
 	g_auto(GStrv) fields = g_strsplit(line, ":", 0);
 
 	for (size_t i = 0; uuid != 0 && i < UUIDS_PER_VOLUME && fields[i]; i++)
 		if (parse_uuid(fields[i]) == uuid)
+			return true;
+	return false;
+}
+
+/* Source: the rule bitmap-self-other in drbd_uuid_compare(). */
+static bool volume_includes(const char *line, uint64_t uuid)
+{
+	g_auto(GStrv) records = g_strsplit(line, " ", 0);
+
+	for (char **record = records; *record; record++)
+		if (record_includes(*record, uuid))
 			return true;
 	return false;
 }
@@ -98,7 +110,7 @@ bool drbd_histories_unrelated(const char *history, const char *other)
 		bool related = false;
 
 		for (size_t j = 0; j < UUIDS_PER_VOLUME && fields[j]; j++)
-			related |= volume_includes(others[i], parse_uuid(fields[j]));
+			related |= record_includes(others[i], parse_uuid(fields[j]));
 		if (!related)
 			return true;
 	}

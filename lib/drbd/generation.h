@@ -4,7 +4,9 @@
  * identifiers" in the User's Guide, and get-gi in drbdsetup(8).
  *
  * A history has one line of "drbdsetup get-gi" for each volume: CURRENT:BITMAP:OLDER:OLDEST:FLAGS,
- * with UUIDs of 16 hexadecimal digits. A generation has the CURRENT of each, separated by commas.
+ * with UUIDs of 16 hexadecimal digits. DRBD 9 keeps a BITMAP for each peer, and a recent generation
+ * may be on record only there. So the same output for each other peer follows in that line,
+ * after a space. A generation has the CURRENT of each volume, separated by commas.
  */
 #pragma once
 

@@ -24,6 +24,11 @@ leave_behind() {
 		# An I/O error begins a generation. Until it has had a write, DRBD begins no other.
 		on "$2" 'virsh -q suspend vm1; dmsetup wipe_table --force vg0-vm1--drbd0
 			dd if=/dev/mapper/ferry-vm1-0 count=1 iflag=direct' >/dev/null 2>&1
+	elif [ "$1" = late ]; then
+		# NODE misses the generation that the next write begins, and its loss begins another.
+		on "$2" 'virsh -q suspend vm1; drbdadm detach --force vm1' >/dev/null
+		cut_link "$3" data
+		on "$2" 'virsh -q resume vm1' >/dev/null
 	else
 		on "$2" 'drbdadm detach --force vm1'
 	fi
@@ -87,7 +92,7 @@ heal_between "$(peer_of "$at")" node3
 repair connected
 ok "connected: all replicas are identical" vg_replicas_identical node2 node3
 
-for guest in idle busy apart; do
+for guest in late idle busy apart; do
 	at=$(locate_resource vm1)
 	[ $guest != apart ] || part_secondaries $guest
 	leave_behind $guest "$at" node3

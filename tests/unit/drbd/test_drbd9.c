@@ -157,6 +157,11 @@ static void test_generations(void **state)
 	assert_false(drbd_history_includes("A0\nC0\n", "C0"));
 	assert_false(drbd_history_includes("A0\nC0\nE0\n", "A0"));
 	assert_false(drbd_history_includes("", ""));
+	/* Two generations have begun since the peer's, which only another peer's slot records. */
+	assert_true(drbd_history_includes("30:20:0:0:1:1 30:10:0:0:1:1\n", "10"));
+	assert_true(drbd_history_supersedes("30:20:0:0:1:1 30:10:0:0:1:1\n", 0, "10:0:0:0:1:1"));
+	assert_false(drbd_history_includes("30:20:0:0:1:1 30:10:0:0:1:1\n", "40"));
+	assert_false(drbd_history_seems_ahead("30:0:0:0:1:1 30:10:0:0:1:1\n"));
 	assert_null(drbd_generation_of("Device has no disk\n"));
 
 	assert_true(drbd_history_supersedes(history, 0, "7B00000000000022:0:0:0:1:1"));
