@@ -120,6 +120,9 @@ void drbd_state_select_peer(struct drbd_state *state, int node_id);
 bool drbd_is_tiebreaker(const struct drbd_state *state);
 bool drbd_peer_is_tiebreaker(const struct drbd_peer *peer);
 
+/* Like drbd_all_peers_connected(), but a tiebreaker may be away. */
+bool drbd_all_replicas_connected(const struct drbd_state *state);
+
 /*
  * Whether a guest could move to this node's replica. It must be UpToDate, and either be Primary or
  * be in sync with the Primary, with no block known to differ.

@@ -212,9 +212,15 @@ const struct drbd_peer *drbd_find_marked_peer(const struct drbd_state *state)
 
 bool drbd_may_have_incomplete_resync(const struct drbd_state *state)
 {
-	/* Between two Secondaries, marks can also stem from the writes of a Primary. */
-	return (state->role == DRBD_PRIMARY || !drbd_any_peer_primary(state)) &&
-	       drbd_all_uptodate(state) && find_peer(state, DRBD_SECONDARY, keeps_marks);
+	/*
+	 * A Secondary's marks can also stem from the writes of a Primary, and a replica that it
+	 * does not see may have given its peer newer data.
+	 */
+	const bool is_current = state->role == DRBD_PRIMARY || (!drbd_any_peer_primary(state) &&
+								drbd_all_replicas_connected(state));
+
+	return is_current && drbd_all_uptodate(state) &&
+	       find_peer(state, DRBD_SECONDARY, keeps_marks);
 }
 
 /*

@@ -101,6 +101,14 @@ bool drbd_peer_is_tiebreaker(const struct drbd_peer *peer)
 	return peer->nvolumes > 0;
 }
 
+bool drbd_all_replicas_connected(const struct drbd_state *state)
+{
+	drbd_for_each_peer (peer, state)
+		if (!peer->connected && !drbd_peer_is_tiebreaker(peer))
+			return false;
+	return state->npeers > 0;
+}
+
 static const struct drbd_peer *find_lost_tiebreaker(const struct drbd_state *state)
 {
 	drbd_for_each_peer (peer, state)

@@ -246,6 +246,24 @@ static void test_resync_with_blocks_left(void **state)
 						    RESYNC_END("0 drbd1", "")));
 }
 
+static void test_secondary_resends_only_if_it_sees_all(void **state)
+{
+	struct drbd_state drbd;
+
+	drbd_state_init(&drbd, "r0");
+	feed(&drbd, "resource role:Secondary");
+	feed(&drbd, "device volume:0 minor:1 disk:UpToDate");
+	feed(&drbd, "connection peer-node-id:0 conn-name:n1 connection:Connected role:Secondary");
+	feed(&drbd, "peer-device peer-node-id:0 volume:0 replication:Established "
+		    "peer-disk:UpToDate out-of-sync:4");
+	feed(&drbd, "connection peer-node-id:2 conn-name:n3 connection:Connecting role:Unknown");
+	assert_false(drbd_may_have_incomplete_resync(&drbd));
+	feed(&drbd, "connection peer-node-id:2 connection:Connected role:Primary");
+	assert_false(drbd_may_have_incomplete_resync(&drbd));
+	feed(&drbd, "connection peer-node-id:2 role:Secondary");
+	assert_true(drbd_may_have_incomplete_resync(&drbd));
+}
+
 #define CONNECTING "drbd r0 peer: conn( Unconnected -> Connecting ) [connecting]\n"
 #define UNKNOWN_VOLUME \
 	"drbd r0 peer: P_SIZES packet received for volume 2, which is not configured locally\n"
@@ -285,6 +303,7 @@ int main(void)
 		cmocka_unit_test(test_files),
 		cmocka_unit_test(test_incomplete_resync),
 		cmocka_unit_test(test_resync_with_blocks_left),
+		cmocka_unit_test(test_secondary_resends_only_if_it_sees_all),
 		cmocka_unit_test(test_volume_that_the_peer_lacks),
 		cmocka_unit_test(test_generations),
 		cmocka_unit_test(test_metadata),
