@@ -203,9 +203,11 @@ static void plan_resync(struct repair *repair, const struct side *side)
 	const struct side *source = repair->sides.source;
 	const bool is_behind =
 		side->is_victim || !side_is_linked(side, source) || !drbd_all_uptodate(&side->drbd);
+	/* It may be the victim of an earlier run, which is connected only after its resync. */
+	const bool must_wait = (TASKS(repair, side) & TASK_CONNECT) && side_is_linked(side, source);
 
 	if (side != source && !drbd_is_tiebreaker(&side->drbd) && is_behind &&
-	    (side->is_victim || repair_covers(repair, side)))
+	    (side->is_victim || must_wait || repair_covers(repair, side)))
 		repair_add_task(repair, side, TASK_AWAIT, "%s %s",
 				is_tiebreaker(repair, side) ? "wait for the connection to"
 							    : "synchronize from",

@@ -141,12 +141,9 @@ static enum dispute find_dispute(const struct sides *sides)
  */
 static bool is_good(const struct side *side)
 {
-	bool sees_all = side->drbd.npeers > 0;
-
-	drbd_for_each_peer (peer, &side->drbd)
-		sees_all &= peer->connected || drbd_peer_is_tiebreaker(peer);
 	return drbd_all_uptodate(&side->drbd) && !side->drbd.suspended &&
-	       (side->drbd.role == DRBD_PRIMARY || drbd_any_peer_primary(&side->drbd) || sees_all);
+	       (side->drbd.role == DRBD_PRIMARY || drbd_any_peer_primary(&side->drbd) ||
+		drbd_all_replicas_connected(&side->drbd));
 }
 
 /* No replica that is away can have been Primary since an earlier run has taken its hold. */
@@ -245,6 +242,26 @@ static int check_no_follower(const struct sides *sides, struct ferry_error *err)
 	return 0;
 }
 
+/* Such a replica may equal the Primary, and no later resync would copy the blocks that differ. */
+static int check_all_reached(const struct sides *sides, struct ferry_error *err)
+{
+	const struct side *source = sides->source;
+
+	if (source->drbd.role == DRBD_PRIMARY)
+		return 0;
+	for_each_side (side, sides)
+		if (side->drbd.exists && !drbd_is_tiebreaker(&side->drbd) && !side->to_overwrite &&
+		    !side_is_linked(side, source))
+			return error_fail(err, ENOTCONN,
+					  "--keep \"%s\": its replica is not connected to that on "
+					  "%s, which needs its data too; check the replication "
+					  "network, and where it is StandAlone run: drbdadm "
+					  "connect "
+					  "%s:PEER",
+					  source->name, side->name, source->drbd.resource);
+	return 0;
+}
+
 int sides_choose(struct sides *sides, const struct side *keep, struct ferry_error *err)
 {
 	sides->dispute = find_dispute(sides);
@@ -283,5 +300,6 @@ int sides_choose(struct sides *sides, const struct side *keep, struct ferry_erro
 		choose_diverged(sides, keep);
 	for_each_side (side, sides)
 		sides->must_stop |= side->is_victim && side->drbd.role == DRBD_PRIMARY;
-	return sides->dispute == DISPUTE_SPLIT_BRAIN ? check_no_follower(sides, err) : 0;
+	return sides->dispute == DISPUTE_SPLIT_BRAIN ? check_no_follower(sides, err)
+						     : check_all_reached(sides, err);
 }

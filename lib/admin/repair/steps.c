@@ -79,16 +79,12 @@ static void list_victims(const struct repair *repair, const struct side *side,
 			json_add_bool(peers, side_find_peer(side, victim)->name, true);
 }
 
-/* Disconnect SIDE from those, or from ALL. */
-static int disconnect(const struct repair *repair, const struct side *side, bool all,
-		      struct ferry_error *err)
+static int disconnect_from_victims(const struct repair *repair, const struct side *side,
+				   struct ferry_error *err)
 {
 	struct json_object *args = json_object_new_object();
-	struct json_object *peers = json_add_object(args, "peers");
 
-	drbd_for_each_peer (peer, &side->drbd)
-		json_add_bool(peers, peer->name, all);
-	list_victims(repair, side, peers);
+	list_victims(repair, side, json_add_object(args, "peers"));
 	return repair_call(repair, side, &repair_op_disconnect, args, NULL, err);
 }
 
@@ -100,7 +96,7 @@ static int isolate_diverged(void *data, struct ferry_error *err)
 	for_each_side (diverged, &repair->sides)
 		for_each_side (side, &repair->sides)
 			if (r == 0 && diverged->has_diverged && side->drbd.exists)
-				r = disconnect(repair, side, false, err);
+				r = disconnect_from_victims(repair, side, err);
 	return r;
 }
 
@@ -117,27 +113,39 @@ static int separate_sides(void *data, struct ferry_error *err)
 		if (r == 0 && repair->sides.dispute == DISPUTE_SPLIT_BRAIN && side_has_data(side) &&
 		    !side->is_victim) {
 			TASKS(repair, side) |= TASK_CONNECT;
-			r = disconnect(repair, side, false, err);
+			r = disconnect_from_victims(repair, side, err);
 		}
 	return r;
 }
 
 /*
- * Unless they follow a Primary, victims would synchronize from each other. After a split brain,
- * DRBD 9 would also favour a victim that has the quorum, for which a tiebreaker is enough.
+ * A victim must be synchronized by the source alone. Any other replica may be a victim too, and
+ * knows nothing of the blocks that a verification has marked, so its resync could clear those
+ * marks. After a split brain, DRBD 9 would also favour a victim that has the quorum, for which a
+ * tiebreaker is enough.
  */
+static int separate_victim(const struct repair *repair, const struct side *side,
+			   struct ferry_error *err)
+{
+	const struct drbd_peer *source = side_find_peer(side, repair->sides.source);
+	struct json_object *args = json_object_new_object();
+	struct json_object *peers = json_add_object(args, "peers");
+
+	drbd_for_each_peer (peer, &side->drbd)
+		json_add_bool(peers, peer->name,
+			      repair->sides.dispute == DISPUTE_SPLIT_BRAIN ||
+				      (peer != source && !drbd_peer_is_tiebreaker(peer)));
+	return repair_call(repair, side, &repair_op_disconnect, args, NULL, err);
+}
+
 static int separate_victims(void *data, struct ferry_error *err)
 {
 	const struct repair *repair = data;
-	const bool split = repair->sides.dispute == DISPUTE_SPLIT_BRAIN;
 	int r = 0;
 
-	if (repair->sides.dispute == DISPUTE_NONE ||
-	    (!split && repair->sides.source->drbd.role == DRBD_PRIMARY))
-		return 0;
 	for_each_side (side, &repair->sides)
-		if (r == 0 && side->is_victim && (split || side->drbd.npeers > 1))
-			r = disconnect(repair, side, split, err);
+		if (r == 0 && side->is_victim)
+			r = separate_victim(repair, side, err);
 	return r;
 }
 

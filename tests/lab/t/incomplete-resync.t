@@ -13,9 +13,7 @@ test_lab incomplete-resync
 is_banned() { prints drbd-fence-by-handler admin 'cibadmin -Q -o constraints'; }
 has_marks() { on node1 'drbdsetup status --statistics vm1 | grep -q "out-of-sync:[1-9]"'; }
 
-damage_block() {
-	on node2 'echo old | dd of=/dev/vg0/vm1-drbd0 bs=4k seek=500 conv=sync oflag=direct' 2>&1
-}
+damage_block() { mark node2 /dev/vg0/vm1-drbd0 old 500; }
 mark_block() { damage_block && ferry node1 verify --data; has_marks; }
 
 read_block() {

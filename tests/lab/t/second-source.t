@@ -14,21 +14,21 @@ vg_watch
 
 status_has() { prints "$1" on node1 'drbdsetup status --statistics vm1'; }
 handler_has_ended() { on node1 '! pgrep -x ferry-fence'; }
-# The second resync would clear a mark that is near the blocks which the guest writes.
-damage_block() {
-	on node3 'echo old |
-		dd of=/dev/vg0/vm1-drbd0 bs=4k seek=3500 conv=sync oflag=direct status=none'
-}
+secondaries_are() { prints_exactly "$1" on node3 'drbdadm cstate vm1:node2'; }
 
-# overtake_resync WHAT: node1 is to mend a block of node3, but node2 connects to that meanwhile
-overtake_resync() {
-	must "$1: a block is damaged" damage_block
+# damage_block WHAT: node1 finds a damaged block on node3, which then loses node2
+damage_block() {
+	must "$1: a block is damaged" mark node3 /dev/vg0/vm1-drbd0 old 3500
 	on node1 'drbdadm verify vm1:node3/0'
 	must "$1: node1 marks it" wait_until "that" 60 status_has 'out-of-sync:[1-9]'
 	wait_until "the end of the verification" 60 no status_has Verify
 	cut_between node2 node3
-	must "$1: the others are apart" wait_until "that" 60 \
-		prints_exactly Connecting on node3 'drbdadm cstate vm1:node2'
+	must "$1: the others are apart" wait_until "that" 60 secondaries_are Connecting
+}
+
+# overtake_resync WHAT: node1 is to mend a block of node3, but node2 connects to that meanwhile
+overtake_resync() {
+	damage_block "$1"
 	# The pause stands for a resync that takes long.
 	on node1 'dmesg -C; drbdadm pause-sync vm1:node3/0 &&
 		drbdsetup invalidate-remote vm1 2 0 --reset-bitmap=no'
@@ -46,6 +46,25 @@ resume_resync() {
 	on node1 'drbdadm resume-sync vm1:node3/0'
 	ok "$1: the marks go" wait_until "that" 30 no status_has 'out-of-sync:[1-9]'
 }
+
+# If node2 resynchronized a block in the same extent, that would clear the mark without a trace.
+damage_block repair
+on node1 'drbdadm pause-sync vm1:node3/0'
+on -t 900 node1 'ferry repair vm1 --keep node1 --yes' >/dev/null 2>&1 &
+repair=$!
+must "repair: node3 waits for the block" wait_until "that" 120 status_has PausedSyncS
+must "repair: the next block is written" mark node1 /dev/mapper/ferry-vm1-0 new 3501
+witness_ticks vg0 5
+heal_between node2 node3
+is_overtaken() { secondaries_are Connected && no status_has PausedSyncS; }
+is_apart_or_overtaken() { secondaries_are StandAlone || is_overtaken; }
+must "repair: node2 can reach node3" wait_until "that" 60 is_apart_or_overtaken
+on node1 'drbdadm resume-sync vm1:node3/0'
+wait "$repair"
+is "repair: it succeeds" $? 0
+ok "repair: the replicas are identical" vg_replicas_identical node2 node3
+stop_if_failed
+must "repair: all replicas are back" replicas_whole
 
 overtake_resync Primary
 ok "Primary: node3 is banned" replicas_exempt "node1 node2"

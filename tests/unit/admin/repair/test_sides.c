@@ -183,6 +183,23 @@ static void test_mismatch_needs_a_choice(void **state)
 	assert_string_equal(choose(C), "c>ab!");
 }
 
+static void test_mismatch_leaves_no_replica_with_the_primarys_blocks(void **state)
+{
+	begin(3);
+	peer_of(A, C)->volumes[0].out_of_sync_kib = 4;
+	lose(B, C, OLD);
+	lose(C, B, OLD);
+	assert_string_equal(choose(A), "a>c");
+	assert_string_equal(choose(C), "refuse");
+	nodes[B].drbd.volumes[0].disk = DRBD_INCONSISTENT;
+	assert_string_equal(choose(C), "refuse");
+	nodes[B].to_overwrite = true;
+	assert_string_equal(choose(C), "c>a!");
+	nodes[B].to_overwrite = false;
+	drbd_state_init(&nodes[B].drbd, "r0");
+	assert_string_equal(choose(C), "c>a!");
+}
+
 static void test_distrust_needs_a_connection_and_a_current_replica(void **state)
 {
 	begin(3);
@@ -206,6 +223,7 @@ int main(void)
 		cmocka_unit_test(test_split_brain_of_three),
 		cmocka_unit_test(test_a_hold_can_end_without_the_third),
 		cmocka_unit_test(test_mismatch_needs_a_choice),
+		cmocka_unit_test(test_mismatch_leaves_no_replica_with_the_primarys_blocks),
 		cmocka_unit_test(test_distrust_needs_a_connection_and_a_current_replica),
 	};
 
