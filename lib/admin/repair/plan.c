@@ -198,16 +198,24 @@ static bool must_connect(const struct repair *repair, const struct side *side,
 	return other->facts && !other->is_unreadable && repair_find_host(repair, other->name);
 }
 
+/* Even outside --node, such a replica gets its other connections only after its resync. */
+static bool may_be_former_victim(const struct repair *repair, const struct side *side)
+{
+	drbd_for_each_volume (volume, &side->drbd)
+		if (volume->disk < DRBD_INCONSISTENT)
+			return false;
+	return !side_has_data(side) && (TASKS(repair, side) & TASK_CONNECT) &&
+	       side_is_linked(side, repair->sides.source);
+}
+
 static void plan_resync(struct repair *repair, const struct side *side)
 {
 	const struct side *source = repair->sides.source;
 	const bool is_behind =
 		side->is_victim || !side_is_linked(side, source) || !drbd_all_uptodate(&side->drbd);
-	/* It may be the victim of an earlier run, which is connected only after its resync. */
-	const bool must_wait = (TASKS(repair, side) & TASK_CONNECT) && side_is_linked(side, source);
 
 	if (side != source && !drbd_is_tiebreaker(&side->drbd) && is_behind &&
-	    (side->is_victim || must_wait || repair_covers(repair, side)))
+	    (side->is_victim || may_be_former_victim(repair, side) || repair_covers(repair, side)))
 		repair_add_task(repair, side, TASK_AWAIT, "%s %s",
 				is_tiebreaker(repair, side) ? "wait for the connection to"
 							    : "synchronize from",
@@ -243,6 +251,22 @@ static void note_absent_hosts(struct repair *repair)
 				   "repair --node NEW --replace %s",
 				   name, name);
 	}
+}
+
+/* DRBD does not tell a replica that is away which of the Primary's blocks have been replaced. */
+static void note_uncompared_replicas(struct repair *repair)
+{
+	if (repair->sides.dispute != DISPUTE_MISMATCH ||
+	    repair->sides.source->drbd.role == DRBD_PRIMARY)
+		return;
+	for_each_side (side, &repair->sides)
+		if (!side->drbd.exists && repair_find_host(repair, side->name) &&
+		    !is_tiebreaker(repair, side))
+			g_ptr_array_add(repair->notes,
+					g_strdup_printf("The replica on %s does not run, and may "
+							"differ too; once it is back, run: ferry "
+							"verify --data",
+							side->name));
 }
 
 /* Another replica that starts would connect to SIDE. */
@@ -406,6 +430,7 @@ static int plan_disk(struct repair *repair, struct ferry_error *err)
 	if (repair_stops_guest(repair))
 		repair_add_task(repair, repair->sides.source, 0,
 				"afterwards, let Pacemaker use the disk again");
+	note_uncompared_replicas(repair);
 	if (!repair->opts->node || !repair_find_host(repair, repair->opts->node))
 		note_absent_hosts(repair);
 	return 0;

@@ -49,10 +49,14 @@ resume_resync() {
 
 # If node2 resynchronized a block in the same extent, that would clear the mark without a trace.
 damage_block repair
+ferry node1 repair vm1 --keep node3 --yes
+expect_result "repair: node3 is not kept without node2" 1 'not connected to that on node2'
 on node1 'drbdadm pause-sync vm1:node3/0'
 on -t 900 node1 'ferry repair vm1 --keep node1 --yes' >/dev/null 2>&1 &
 repair=$!
 must "repair: node3 waits for the block" wait_until "that" 120 status_has PausedSyncS
+ferry node1 repair vm1 --node node2 --dry-run
+expect_result "repair: that of node2 would wait too" 0 'node3: synchronize from node1'
 must "repair: the next block is written" mark node1 /dev/mapper/ferry-vm1-0 new 3501
 witness_ticks vg0 5
 heal_between node2 node3
@@ -82,4 +86,11 @@ admin 'crm resource start c-disk-vm1' >/dev/null 2>&1
 must "the guest starts" wait_until "that" 120 prints node locate_resource gate-vm1
 ok "Secondary: the replicas are identical" vg_replicas_identical node2 node3
 ok "Secondary: all replicas are back" replicas_whole
+
+is_on gate-vm1 node1 || must "the guest returns to node1" replicas_migrate node1
+damage_block standby
+admin 'crm_standby -N node2 -v on'
+must "standby: node2's replica is stopped" await_disk_only_on "node1 node3"
+ferry node1 repair vm1 --keep node3 --dry-run
+expect_result "standby: the plan says that it may differ" 1 'node2 does not run, and may differ'
 test_end
