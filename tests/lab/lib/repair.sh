@@ -75,8 +75,8 @@ check_replica() {
 	migration_resume "$1" vm1
 }
 
-# mark NODE DEVICE TEXT [BLOCK], read_mark NODE [DEVICE]: a block of 4 KiB, by default that at 24 MB,
-# which no guest uses
+# mark NODE DEVICE TEXT [BLOCK], read_mark NODE [DEVICE]: a block of 4 KiB, by default that at
+# 24 MB, which no guest uses
 mark() { on "$1" "echo $3 | dd of=$2 bs=4k seek=${4:-6000} conv=sync oflag=direct status=none"; }
 read_mark() {
 	on "$1" "dd if=${2:-/dev/vg0/vm1-drbd0} bs=4k skip=6000 count=1 iflag=direct status=none |

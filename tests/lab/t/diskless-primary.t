@@ -15,6 +15,21 @@ ok "a third replica is added, as in doc/howto/drbd9.md" \
 ok "it has three replicas" replicas_whole
 [ "$tap_failed" = 0 ] || test_end
 
+# set_ping_timeout NODE TENTHS: of its connection to the other one of node1 and node2
+set_ping_timeout() { on "$1" "drbdsetup net-options vm1 $((2 - ${1#node})) --ping-timeout=$2"; }
+
+# withhold_generation PRIMARY NODE: NODE misses the generation that the disk's failure begins, and
+# its loss begins another. DRBD sends that once both peers have answered a ping, so the other's
+# answer is held up until NODE has been cut off.
+withhold_generation() {
+	set_ping_timeout "$1" 200 && set_ping_timeout "$(peer_of "$1")" 200
+	on "$1" 'virsh -q suspend vm1; drbdadm detach --force vm1' >/dev/null
+	cut_between "$1" "$(peer_of "$1")"
+	on "$1" 'virsh -q resume vm1; sleep 2' >/dev/null
+	cut_link "$2" data
+	heal_between "$1" "$(peer_of "$1")"
+}
+
 # leave_behind WHAT PRIMARY NODE: the guest writes only to the third replica, and Pacemaker prefers
 # NODE. Maintenance mode stands for the time until the next monitor.
 leave_behind() {
@@ -25,10 +40,7 @@ leave_behind() {
 		on "$2" 'virsh -q suspend vm1; dmsetup wipe_table --force vg0-vm1--drbd0
 			dd if=/dev/mapper/ferry-vm1-0 count=1 iflag=direct' >/dev/null 2>&1
 	elif [ "$1" = late ]; then
-		# NODE misses the generation that the next write begins, and its loss begins another.
-		on "$2" 'virsh -q suspend vm1; drbdadm detach --force vm1' >/dev/null
-		cut_link "$3" data
-		on "$2" 'virsh -q resume vm1' >/dev/null
+		withhold_generation "$2" "$3"
 	else
 		on "$2" 'drbdadm detach --force vm1'
 	fi
@@ -98,6 +110,12 @@ for guest in late idle busy apart; do
 	leave_behind $guest "$at" node3
 	start=$(now_ms)
 	diag "$(on_each "$(peer_of "$at") node3" 'drbdadm get-gi vm1')"
+	if [ $guest = late ]; then
+		set_ping_timeout "$(peer_of "$at")" 5
+		own=$(on node3 'drbdadm get-gi vm1' | head -c 15)
+		ok "late: the other's record for node3 lacks its generation" \
+			no prints "$own" on "$(peer_of "$at")" 'drbdadm get-gi vm1:node3/0'
+	fi
 	replicas_fail_over "$guest" "$at" lose_primary "$at"
 	ok "$guest: node3 has refused its promotion" \
 		traced "$start" 'fence-peer waiting.*newer data' node3
@@ -117,7 +135,8 @@ at=$(locate_resource vm1) start=$(now_ms)
 part_secondaries tied
 admin "crm configure location prefer c-disk-vm1 role=Promoted 100: $(peer_of "$at")" >/dev/null
 enter_maintenance
-on "$at" 'drbdadm detach --force vm1'
+# They mark for each other only the writes of which the Primary has not said that both have them.
+on "$at" 'drbdsetup resource-options vm1 --peer-ack-delay=10000; drbdadm detach --force vm1'
 ok "tied: the guest writes on" witness_ticks vg0 20
 replicas_fail_over tied "$at" lose_primary_and_connect
 ok "tied: $at rejoins" replicas_rejoin "$at"
