@@ -163,7 +163,7 @@ int drbd_connect(const struct drbd_state *state, struct ferry_deadline deadline,
 /* True only if this host certainly lacks its replication address. */
 bool drbd_address_missing(const struct drbd_conf *conf);
 
-/* If STATE is StandAlone, look up the cause in the kernel log, and set its last_attempt. */
+/* If STATE is StandAlone, look up the cause, and set its last_attempt and is_restarting. */
 void drbd_read_last_attempt(struct drbd_state *state);
 
 /*

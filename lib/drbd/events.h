@@ -89,6 +89,7 @@ struct drbd_state {
 	unsigned int npeers;
 	struct drbd_peer peers[DRBD_MAX_PEERS];
 	enum drbd_attempt last_attempt; /* no event has it: see drbd_read_last_attempt() */
+	bool is_restarting; /* likewise: only drbd_disconnect_briefly() has made it StandAlone */
 };
 
 #define drbd_for_each_peer(peer, state) array_for_each (peer, (state)->peers, (state)->npeers)

@@ -177,14 +177,6 @@ bool drbd_address_missing(const struct drbd_conf *conf)
 	return missing;
 }
 
-void drbd_read_last_attempt(struct drbd_state *state)
-{
-	ferry_autofree char *log = drbd_standalone(state) ? drbd_read_kernel_log() : NULL;
-
-	if (log)
-		state->last_attempt = drbd_find_attempt(log, state);
-}
-
 static bool names_peer(const struct statefile *file, const char *resource,
 		       const struct drbd_peer *peer)
 {
@@ -192,6 +184,20 @@ static bool names_peer(const struct statefile *file, const char *resource,
 
 	return statefile_read(file, resource, &ids, NULL, NULL) == 0 &&
 	       g_regex_match_simple(pattern, ids, G_REGEX_RAW, 0);
+}
+
+void drbd_read_last_attempt(struct drbd_state *state)
+{
+	ferry_autofree char *log = drbd_standalone(state) ? drbd_read_kernel_log() : NULL;
+
+	if (log)
+		state->last_attempt = drbd_find_attempt(log, state);
+	state->is_restarting =
+		drbd_standalone(state) && statefile_exists(&restart_file, state->resource);
+	drbd_for_each_peer (peer, state)
+		if (g_str_equal(peer->connection, "StandAlone") &&
+		    !names_peer(&restart_file, state->resource, peer))
+			state->is_restarting = false;
 }
 
 /* drbdsetup may return before the connection is StandAlone, so the next monitor connects. */

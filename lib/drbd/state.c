@@ -351,8 +351,9 @@ enum drbd_repair drbd_repair_needed(const struct drbd_state *state)
 {
 	if (state->last_attempt == DRBD_ATTEMPT_SPLIT_BRAIN)
 		return DRBD_REPAIR_SPLIT_BRAIN;
-	/* After a missing address or a protocol error, the monitor reconnects by itself. */
-	if (drbd_standalone(state) && state->last_attempt != DRBD_ATTEMPT_NO_ADDRESS &&
+	/* After a restart, a missing address or a protocol error, the monitor reconnects. */
+	if (drbd_standalone(state) && !state->is_restarting &&
+	    state->last_attempt != DRBD_ATTEMPT_NO_ADDRESS &&
 	    state->last_attempt != DRBD_ATTEMPT_PROTOCOL_ERROR)
 		return DRBD_REPAIR_STANDALONE;
 	return mismatch_kib(state) > 0 ? DRBD_REPAIR_MISMATCH : DRBD_REPAIR_NONE;

@@ -47,6 +47,20 @@ resume_resync() {
 	ok "$1: the marks go" wait_until "that" 30 no status_has 'out-of-sync:[1-9]'
 }
 
+# The handler reconnects Secondaries that have marks for each other, which takes until a monitor.
+enter_maintenance
+mark node3 /dev/vg0/vm1-drbd0 old 3500
+on node3 'drbdadm verify vm1:node2/0'
+must "restart: the Secondaries have marks" wait_until "that" 60 on node3 \
+	'drbdsetup events2 --now --statistics vm1 | grep "node2 .*Established.*out-of-sync:[1-9]"'
+on node3 'DRBD_RESOURCE=vm1 ferry-fence after-resync-target'
+must "restart: they are disconnected" wait_until "that" 60 secondaries_are StandAlone
+ferry node1 recover vm1
+expect_result "restart: that needs no repair" 0
+admin 'crm_attribute -n maintenance-mode -D -q'
+mark node1 /dev/mapper/ferry-vm1-0 new 3500
+must "restart: all replicas are back" replicas_whole
+
 # If node2 resynchronized a block in the same extent, that would clear the mark without a trace.
 damage_block repair
 ferry node1 repair vm1 --keep node3 --yes
