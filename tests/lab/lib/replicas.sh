@@ -18,11 +18,12 @@ replicas_exempt() {
 	[ "${exempt_nodes:-all}" = "$1" ]
 }
 
-# replicas_whole: wait until all nodes are in sync, none is banned, and ferry status agrees
+# replicas_whole: wait until all nodes are in sync, none is banned, and ferry status agrees. A
+# monitor may have met the pause in which vg_replicas_identical compares them.
 replicas_whole() {
 	wait_until "all links" 90 redundant vm1 && wait_until "no ban" 60 replicas_exempt all &&
-		wait_until "a clean status" 60 status_is vm1 \
-			'.redundancy == "redundant" and .attention == []' &&
+		wait_until "a clean status" 60 status_is vm1 '.redundancy == "redundant" and
+			(.attention | all(test("earlier pause")))' &&
 		wait_dc_idle 120 && return
 	on node1 'ferry status'
 	return 1
