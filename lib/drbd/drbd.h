@@ -182,6 +182,10 @@ int drbd_disconnect_briefly(const char *resource, const struct drbd_peer *peer,
 int drbd_restart_connection(const char *resource, const struct drbd_peer *peer,
 			    struct ferry_deadline deadline, struct ferry_error *err);
 
+/* Like that, but wait for the disconnection, and connect again without waiting for a monitor. */
+int drbd_restart_connection_now(const char *resource, const struct drbd_peer *peer,
+				struct ferry_deadline deadline, struct ferry_error *err);
+
 /*
  * Start a full resync of each volume for which drbd_volume_is_left_behind(). Does nothing unless
  * both the state SEEN and a new query show such a volume.

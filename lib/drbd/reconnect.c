@@ -36,6 +36,8 @@ static const struct statefile restart_file = { STATEFILE_RUN "/drbd", ".restart"
 
 #define STALL_TIMEOUT_S 15
 #define DISCONNECT_TIMEOUT_MS 30000
+/* After this time, no monitor is expected to connect such a peer, as in maintenance mode. */
+#define RESTART_TIMEOUT_S 120
 
 /* Connect PEER if it is StandAlone (DRBD 9 only). */
 static int connect_peer(const char *resource, const struct drbd_peer *peer,
@@ -193,7 +195,8 @@ void drbd_read_last_attempt(struct drbd_state *state)
 	if (log)
 		state->last_attempt = drbd_find_attempt(log, state);
 	state->is_restarting =
-		drbd_standalone(state) && statefile_exists(&restart_file, state->resource);
+		drbd_standalone(state) &&
+		statefile_is_recent(&restart_file, state->resource, RESTART_TIMEOUT_S);
 	drbd_for_each_peer (peer, state)
 		if (g_str_equal(peer->connection, "StandAlone") &&
 		    !names_peer(&restart_file, state->resource, peer))
@@ -246,6 +249,26 @@ static int finish_restart(const struct drbd_state *state, struct ferry_deadline 
 	if (r < 0)
 		return r;
 	return statefile_remove(&restart_file, state->resource, err);
+}
+
+int drbd_restart_connection_now(const char *resource, const struct drbd_peer *peer,
+				struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *only_this = g_strdup_printf("%d", peer->node_id), *ids = NULL;
+	struct drbd_state state;
+	int r = drbd_restart_connection(resource, peer, deadline, err);
+
+	if (r < 0)
+		return r;
+	/* This times out if a monitor has been faster, and has connected it already. */
+	if (drbd_wait(resource, is_standalone, (void *)peer,
+		      deadline_min(deadline, DISCONNECT_TIMEOUT_MS), &state, NULL) < 0)
+		return 0;
+	/* Any other entry may be from ferry disk, which needs the peers to stay apart. */
+	if (statefile_read(&restart_file, resource, &ids, NULL, NULL) < 0 ||
+	    !g_str_equal(g_strstrip(ids), only_this))
+		return 0;
+	return finish_restart(&state, deadline, err);
 }
 
 /*

@@ -211,6 +211,6 @@ int fence_check_resync(const struct fence_opts *opts, struct ferry_error *err)
 	 */
 	marked = drbd_find_marked_peer(&state);
 	if (marked)
-		return drbd_restart_connection(opts->resource, marked, deadline, err);
+		return drbd_restart_connection_now(opts->resource, marked, deadline, err);
 	return drbd_resync_left_behind(&state, deadline, err);
 }

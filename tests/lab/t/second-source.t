@@ -47,16 +47,25 @@ resume_resync() {
 	ok "$1: the marks go" wait_until "that" 30 no status_has 'out-of-sync:[1-9]'
 }
 
-# The handler reconnects Secondaries that have marks for each other, which takes until a monitor.
+# The handler reconnects Secondaries that have marks for each other, without a monitor.
 enter_maintenance
 mark node3 /dev/vg0/vm1-drbd0 old 3500
 on node3 'drbdadm verify vm1:node2/0'
 must "restart: the Secondaries have marks" wait_until "that" 60 on node3 \
 	'drbdsetup events2 --now --statistics vm1 | grep "node2 .*Established.*out-of-sync:[1-9]"'
+since=$(now_ms)
 on node3 'DRBD_RESOURCE=vm1 ferry-fence after-resync-target'
-must "restart: they are disconnected" wait_until "that" 60 secondaries_are StandAlone
+must "restart: they are disconnected" wait_until "that" 60 traced "$since" "resync-restarted vm1"
+wait_until "the handler to end" 60 on node3 '! pgrep -x ferry-fence'
+must "restart: they connect again" wait_until "that" 60 secondaries_are Connected
+
+# A monitor that ends a stalled resync leaves the connection to the next one.
+on node3 'echo 1 >/run/ferry/drbd/vm1.restart && drbdadm disconnect vm1:node2'
 ferry node1 recover vm1
-expect_result "restart: that needs no repair" 0
+expect_result "restart: a monitor's needs no repair" 0
+on node3 'touch -d "10 minutes ago" /run/ferry/drbd/vm1.restart'
+ferry node1 recover vm1
+expect_result "restart: it does if no other monitor comes" 1 'ferry repair vm1'
 admin 'crm_attribute -n maintenance-mode -D -q'
 mark node1 /dev/mapper/ferry-vm1-0 new 3500
 must "restart: all replicas are back" replicas_whole
@@ -76,7 +85,8 @@ witness_ticks vg0 5
 heal_between node2 node3
 is_overtaken() { secondaries_are Connected && no status_has PausedSyncS; }
 is_apart_or_overtaken() { secondaries_are StandAlone || is_overtaken; }
-must "repair: node2 can reach node3" wait_until "that" 60 is_apart_or_overtaken
+must "repair: the Secondaries stay apart, or node2 overtakes" \
+	wait_until "that" 60 is_apart_or_overtaken
 on node1 'drbdadm resume-sync vm1:node3/0'
 wait "$repair"
 is "repair: it succeeds" $? 0
