@@ -373,8 +373,5 @@ const char *drbd_degradation(const struct drbd_state *state)
 		return "split-brain";
 	if (drbd_standalone(state))
 		return "standalone";
-	drbd_for_each_peer (peer, state)
-		if (!peer->connected && !drbd_peer_is_tiebreaker(peer))
-			return "disconnected";
-	return "out-of-sync";
+	return drbd_all_replicas_connected(state) ? "out-of-sync" : "disconnected";
 }

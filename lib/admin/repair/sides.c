@@ -255,9 +255,8 @@ static int check_all_reached(const struct sides *sides, struct ferry_error *err)
 			return error_fail(err, ENOTCONN,
 					  "--keep \"%s\": its replica is not connected to that on "
 					  "%s, which needs its data too; check the replication "
-					  "network, and where it is StandAlone run: drbdadm "
-					  "connect "
-					  "%s:PEER",
+					  "network, and where it is StandAlone run: "
+					  "drbdadm connect %s:PEER",
 					  source->name, side->name, source->drbd.resource);
 	return 0;
 }
