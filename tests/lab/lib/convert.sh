@@ -130,6 +130,7 @@ convert_error() {
 # on these nodes, with the guest suspended
 vg_replicas_identical() {
 	identical_at=$(locate_resource vm1)
+	: >"$FERRY_LAB_DIR/suspended"
 	identical_bytes=$(on "$identical_at" 'virsh -q suspend vm1 >/dev/null &&
 		blockdev --getsize64 /dev/mapper/ferry-vm1-0') || return 1
 	identical_result=0

@@ -18,13 +18,20 @@ replicas_exempt() {
 	[ "${exempt_nodes:-all}" = "$1" ]
 }
 
-# replicas_whole: wait until all nodes are in sync, none is banned, and ferry status agrees. A
-# monitor may have met the pause in which vg_replicas_identical compares them.
+# A monitor may have met the pause in which vg_replicas_identical has compared the replicas.
+replicas_status_is_clean() {
+	status_is vm1 '.redundancy == "redundant" and .attention == []' && return
+	[ -e "$FERRY_LAB_DIR/suspended" ] && status_is vm1 '.redundancy == "redundant" and
+		(.attention | length == 1 and all(test("earlier pause")))' &&
+		admin 'ferry recover vm1' >/dev/null
+	return 1
+}
+
+# replicas_whole: wait until all nodes are in sync, none is banned, and ferry status agrees
 replicas_whole() {
 	wait_until "all links" 90 redundant vm1 && wait_until "no ban" 60 replicas_exempt all &&
-		wait_until "a clean status" 60 status_is vm1 '.redundancy == "redundant" and
-			(.attention | all(test("earlier pause")))' &&
-		wait_dc_idle 120 && return
+		wait_dc_idle 120 && wait_until "a clean status" 60 replicas_status_is_clean &&
+		wait_dc_idle 120 && rm -f "$FERRY_LAB_DIR/suspended" && return
 	on node1 'ferry status'
 	return 1
 }

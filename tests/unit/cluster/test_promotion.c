@@ -91,8 +91,10 @@ static void store(const char *value)
 WRAP(int, run_checked, const char *const argv[], struct ferry_deadline deadline, char **ret_out,
      struct ferry_error *err)
 {
-	if (!g_str_equal(argv[1], "--refresh"))
-		store(argv[4]);
+	if (g_str_equal(argv[1], "--refresh"))
+		return 0;
+	assert_string_equal(argv[1], "--name");
+	store(argv[4]);
 	return 0;
 }
 
