@@ -251,6 +251,16 @@ static int finish_restart(const struct drbd_state *state, struct ferry_deadline 
 	return statefile_remove(&restart_file, state->resource, err);
 }
 
+static bool has_disconnected(const struct drbd_state *state, void *arg)
+{
+	const struct drbd_peer *wanted = arg;
+
+	drbd_for_each_peer (peer, state)
+		if (peer->node_id == wanted->node_id)
+			return !g_str_equal(peer->connection, "Disconnecting");
+	return true;
+}
+
 int drbd_restart_connection_now(const char *resource, const struct drbd_peer *peer,
 				struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -260,10 +270,11 @@ int drbd_restart_connection_now(const char *resource, const struct drbd_peer *pe
 
 	if (r < 0)
 		return r;
-	/* This times out if a monitor has been faster, and has connected it already. */
-	if (drbd_wait(resource, is_standalone, (void *)peer,
-		      deadline_min(deadline, DISCONNECT_TIMEOUT_MS), &state, NULL) < 0)
-		return 0;
+	/* It need not be StandAlone afterwards, because a monitor may connect it first. */
+	r = drbd_wait(resource, has_disconnected, (void *)peer,
+		      deadline_min(deadline, DISCONNECT_TIMEOUT_MS), &state, err);
+	if (r < 0)
+		return r;
 	/* Any other entry may be from ferry disk, which needs the peers to stay apart. */
 	if (statefile_read(&restart_file, resource, &ids, NULL, NULL) < 0 ||
 	    !g_str_equal(g_strstrip(ids), only_this))

@@ -29,6 +29,7 @@ static const struct statefile files[] = {
 	[FENCE_FILE_RELAX] = { STATEFILE_LOCK, ".fence-relax", name_valid },
 	[FENCE_FILE_OVERRIDE] = { STATEFILE_LOCK, ".fence-override", name_valid },
 	[FENCE_FILE_CONNECTED] = { STATEFILE_LOCK, ".fence-connected", name_valid },
+	[FENCE_FILE_RESYNC] = { STATEFILE_LOCK, ".fence-resync", name_valid },
 	[FENCE_FILE_CLEAR] = { STATEFILE_RUN "/fence", ".clear", name_valid },
 	[FENCE_FILE_BANNED] = { STATEFILE_RUN "/fence", ".banned", name_valid },
 	[FENCE_FILE_TIMEOUT] = { STATEFILE_RUN "/fence", ".timeout", name_valid },

@@ -17,6 +17,7 @@ enum fence_file {
 	FENCE_FILE_RELAX, /* exclusive lock, taken before that: the ban may be getting weaker */
 	FENCE_FILE_OVERRIDE, /* exclusive lock: "ferry-fence outdate-peer" is running */
 	FENCE_FILE_CONNECTED, /* exclusive lock: refuse a promotion without the peer */
+	FENCE_FILE_RESYNC, /* exclusive lock: a handler is checking the result of a resync */
 	FENCE_FILE_CLEAR, /* marker: when the CIB was seen to have no ban by this node */
 	FENCE_FILE_BANNED, /* marker: when it was seen to have one */
 	FENCE_FILE_TIMEOUT, /* marker: when a promotion timed out */

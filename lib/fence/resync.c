@@ -11,6 +11,7 @@
 #include "lib/fence/fence_priv.h"
 #include "lib/fence/peer.h"
 #include "lib/util/bounded.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 
 #define RESYNC_END_MS 2000
@@ -189,11 +190,16 @@ bool fence_resync_waits(const struct fence_opts *opts)
 
 int fence_check_resync(const struct fence_opts *opts, struct ferry_error *err)
 {
+	/* DRBD calls the handler for each volume, and only one of them may reconnect. */
+	ferry_autoclose int lock = fence_file_lock(opts->resource, FENCE_FILE_RESYNC);
 	const struct ferry_deadline deadline = deadline_in(FENCE_ROUND_TIMEOUT_MS);
 	const struct drbd_peer *marked;
 	struct drbd_state state;
-	int r = drbd_get_state(opts->resource, deadline, &state, err);
+	int r;
 
+	if (lock < 0)
+		return error_errno(err, -lock, "cannot lock");
+	r = drbd_get_state(opts->resource, deadline, &state, err);
 	/*
 	 * A source learns of the end of its resync only after the handler has returned, and no
 	 * event here says when. If it is disconnected before that, it begins another resync, during
