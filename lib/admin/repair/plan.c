@@ -194,6 +194,9 @@ static bool must_connect(const struct repair *repair, const struct side *side,
 		return false;
 	if (!repair_covers(repair, side) && !repair_covers(repair, other))
 		return false;
+	if (!takes_part(repair, other) && !is_tiebreaker(repair, other) &&
+	    side_refuses(&repair->sides, side, other))
+		return false;
 	/* A node in standby must find its peers ready when it starts. */
 	return other->facts && !other->is_unreadable && repair_find_host(repair, other->name);
 }

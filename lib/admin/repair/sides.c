@@ -54,6 +54,16 @@ bool side_has_data(const struct side *side)
 	return side->drbd.nvolumes > 0;
 }
 
+bool side_refuses(const struct sides *sides, const struct side *side, const struct side *other)
+{
+	const struct drbd_peer *peer = side_find_peer(side, other);
+
+	if (!sides->source || side == sides->source || other == sides->source)
+		return false;
+	return peer && g_str_equal(peer->connection, "StandAlone") &&
+	       !drbd_is_tiebreaker(&side->drbd) && side_is_linked(side, sides->source);
+}
+
 const char *side_get_history(const struct side *side, const struct side *other)
 {
 	const struct drbd_peer *peer = side_find_peer(side, other);

@@ -53,6 +53,12 @@ const char *side_get_history(const struct side *side, const struct side *other);
 /* Whether all its volumes have a consistent copy of the disk, however old. */
 bool side_has_data(const struct side *side);
 
+/*
+ * Whether SIDE is connected to the source, and refuses the third replica OTHER. That may be the
+ * victim of an interrupted repair, which only the source may synchronize.
+ */
+bool side_refuses(const struct sides *sides, const struct side *side, const struct side *other);
+
 /* Choose the source if nothing is in dispute. Returns 0, or -ENODATA if none is provably good. */
 int sides_find_source(struct sides *sides, struct ferry_error *err);
 

@@ -213,6 +213,25 @@ static void test_distrust_needs_a_connection_and_a_current_replica(void **state)
 	assert_false(side_distrusts(&nodes[C], &nodes[A]));
 }
 
+static void test_only_a_follower_of_the_source_refuses_a_victim(void **state)
+{
+	const struct sides sides = { nodes, .count = 3, .source = &nodes[A] };
+
+	begin(3);
+	lose(B, C, OLD);
+	assert_false(side_refuses(&sides, &nodes[B], &nodes[C]));
+	g_strlcpy(peer_of(B, C)->connection, "StandAlone", sizeof peer_of(B, C)->connection);
+	assert_true(side_refuses(&sides, &nodes[B], &nodes[C]));
+
+	*peer_of(A, C) = *peer_of(B, C);
+	assert_false(side_refuses(&sides, &nodes[A], &nodes[C]));
+	nodes[B].drbd.volumes[0].client = true;
+	assert_false(side_refuses(&sides, &nodes[B], &nodes[C]));
+	nodes[B].drbd.volumes[0].client = false;
+	lose(B, A, OLD);
+	assert_false(side_refuses(&sides, &nodes[B], &nodes[C]));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -225,6 +244,7 @@ int main(void)
 		cmocka_unit_test(test_mismatch_needs_a_choice),
 		cmocka_unit_test(test_mismatch_leaves_no_replica_with_the_primarys_blocks),
 		cmocka_unit_test(test_distrust_needs_a_connection_and_a_current_replica),
+		cmocka_unit_test(test_only_a_follower_of_the_source_refuses_a_victim),
 	};
 
 	return cmocka_run_group_tests_name("sides", tests, NULL, NULL);
