@@ -63,14 +63,18 @@ int drbd_disconnect_peer(const char *resource, const struct drbd_peer *peer, boo
 		   force ? "--force" : NULL);
 }
 
-static bool is_standalone(const struct drbd_state *state, void *arg)
+/* The connection to WANTED as STATE shows it. One that has been deleted counts as StandAlone. */
+static const char *get_connection(const struct drbd_state *state, const struct drbd_peer *wanted)
 {
-	const struct drbd_peer *wanted = arg;
-
 	drbd_for_each_peer (peer, state)
 		if (peer->node_id == wanted->node_id)
-			return g_str_equal(peer->connection, "StandAlone");
-	return true;
+			return peer->connection;
+	return "StandAlone";
+}
+
+static bool is_standalone(const struct drbd_state *state, void *arg)
+{
+	return g_str_equal(get_connection(state, arg), "StandAlone");
 }
 
 int drbd_make_standalone(const char *resource, const struct drbd_peer *peer,
@@ -253,12 +257,7 @@ static int finish_restart(const struct drbd_state *state, struct ferry_deadline 
 
 static bool has_disconnected(const struct drbd_state *state, void *arg)
 {
-	const struct drbd_peer *wanted = arg;
-
-	drbd_for_each_peer (peer, state)
-		if (peer->node_id == wanted->node_id)
-			return !g_str_equal(peer->connection, "Disconnecting");
-	return true;
+	return !g_str_equal(get_connection(state, arg), "Disconnecting");
 }
 
 int drbd_restart_connection_now(const char *resource, const struct drbd_peer *peer,

@@ -13,7 +13,7 @@ vg_watch
 	replicas_whole; } >/dev/null || bail_out "the guest cannot be converted"
 
 status_has() { prints "$1" on node1 'drbdsetup status --statistics vm1'; }
-handler_has_ended() { on node1 '! pgrep -x ferry-fence'; }
+handler_has_ended() { on "$1" '! pgrep -x ferry-fence'; }
 secondaries_are() { prints_exactly "$1" on node3 'drbdadm cstate vm1:node2'; }
 
 # damage_block WHAT: node1 finds a damaged block on node3, which then loses node2
@@ -39,7 +39,7 @@ overtake_resync() {
 		prints 'node3: expected n_oos' on node1 dmesg
 	ok "$1: another one is started" \
 		wait_until "that" 30 traced "$since" "resync-started vm1: node3"
-	wait_until "the handler to end" 60 handler_has_ended
+	wait_until "the handler to end" 60 handler_has_ended node1
 }
 
 resume_resync() {
@@ -56,7 +56,7 @@ must "restart: the Secondaries have marks" wait_until "that" 60 on node3 \
 since=$(now_ms)
 on node3 'DRBD_RESOURCE=vm1 ferry-fence after-resync-target'
 must "restart: they are disconnected" wait_until "that" 60 traced "$since" "resync-restarted vm1"
-wait_until "the handler to end" 60 on node3 '! pgrep -x ferry-fence'
+wait_until "the handler to end" 60 handler_has_ended node3
 must "restart: they connect again" wait_until "that" 60 secondaries_are Connected
 
 # A monitor that ends a stalled resync leaves the connection to the next one.
