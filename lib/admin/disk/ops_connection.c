@@ -8,6 +8,7 @@
 #include "lib/fence/decision.h"
 #include "lib/fence/file.h"
 #include "lib/gate/exclusion.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 
 /* If the link has just failed, the writes in flight wait until the peer is fenced. */
@@ -75,11 +76,18 @@ static int drop_peer(const struct step_context *ctx, const struct drbd_peer *pee
 static int separate_secondaries(struct step_context *ctx, struct ferry_error *err)
 {
 	const char *primary = json_get_string(ctx->args, "primary");
+	ferry_autoclose int lock = -1;
 	int r = 0;
 
+	if (ctx->state.role == DRBD_PRIMARY)
+		return 0;
+	/* After a resync, a handler may be about to connect two Secondaries again. */
+	lock = fence_file_lock(ctx->change.resource, FENCE_FILE_RESYNC);
+	if (lock < 0)
+		return error_errno(err, -lock, "%s: cannot wait for ferry-fence",
+				   ctx->change.resource);
 	drbd_for_each_peer (peer, &ctx->state)
-		if (r == 0 && ctx->state.role != DRBD_PRIMARY && peer->role != DRBD_PRIMARY &&
-		    !g_str_equal(peer->name, primary))
+		if (r == 0 && peer->role != DRBD_PRIMARY && !g_str_equal(peer->name, primary))
 			r = drop_peer(ctx, peer, err);
 	return r;
 }

@@ -94,6 +94,22 @@ succeeds "it is restored into that" node1 restore /srv/vm1/LATEST --thin-pool po
 is "with its holes" "$(allocated vm1-drbd0)" "0 0 0"
 admin 'crm -w resource start vm1' >/dev/null 2>&1
 changes
+
+# The lock stands for an after-resync-target handler that is reconnecting the Secondaries.
+lock=/run/ferry/lock/vm1.fence-resync
+on -t 600 node2 "flock $lock sh -c 'until [ -e /run/done ]; do sleep 0.2; done'" &
+handler=$!
+must "a handler runs" wait_until "that" 30 on node2 "! flock -n $lock true"
+on -t 600 node1 'ferry disk grow vm1 vda +8M' >/dev/null 2>&1 &
+growing=$!
+ok "a change waits for it" wait_until "that" 30 on node2 \
+	"grep -e \"-> FLOCK .*:\$(stat -c %i $lock) \" /proc/locks"
+on node2 'touch /run/done'
+wait $handler
+wait $growing
+is "... and then succeeds" $? 0
+must "the replicas are in order" replicas_whole
+
 break_disk node3
 must "a disk fails" await_disk_only_on "node1 node2"
 # LVM does not recognize the table that break_disk has loaded.
