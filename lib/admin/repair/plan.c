@@ -184,6 +184,25 @@ static bool takes_part(const struct repair *repair, const struct side *side)
 	       (side->drbd.exists || (TASKS(repair, side) & TASK_START));
 }
 
+/*
+ * Whether SIDE refuses OTHER, and may connect to it only once the source has synchronized that. New
+ * volumes get a full resync, for which any replica will do.
+ */
+static bool must_wait_for(const struct repair *repair, const struct side *side,
+			  const struct side *other)
+{
+	return side_refuses(&repair->sides, side, other) && !is_tiebreaker(repair, other) &&
+	       !(TASKS(repair, other) & TASK_VOLUMES);
+}
+
+static void keep_stopped_apart(const struct repair *repair, struct side *side)
+{
+	for_each_side (other, &repair->sides)
+		if (repair_find_host(repair, other->name) && !takes_part(repair, other) &&
+		    must_wait_for(repair, side, other))
+			side->kept_apart |= UINT64_C(1) << side_find_peer(side, other)->node_id;
+}
+
 /* Even a connection that is waiting may have the address of a node that has been replaced. */
 static bool must_connect(const struct repair *repair, const struct side *side,
 			 const struct side *other)
@@ -194,8 +213,7 @@ static bool must_connect(const struct repair *repair, const struct side *side,
 		return false;
 	if (!repair_covers(repair, side) && !repair_covers(repair, other))
 		return false;
-	if (!takes_part(repair, other) && !is_tiebreaker(repair, other) &&
-	    side_refuses(&repair->sides, side, other))
+	if (!takes_part(repair, other) && must_wait_for(repair, side, other))
 		return false;
 	/* A node in standby must find its peers ready when it starts. */
 	return other->facts && !other->is_unreadable && repair_find_host(repair, other->name);
@@ -204,6 +222,9 @@ static bool must_connect(const struct repair *repair, const struct side *side,
 /* Even outside --node, such a replica gets its other connections only after its resync. */
 static bool may_be_former_victim(const struct repair *repair, const struct side *side)
 {
+	for_each_side (other, &repair->sides)
+		if ((TASKS(repair, other) & TASK_CONNECT) && must_wait_for(repair, other, side))
+			return true;
 	drbd_for_each_volume (volume, &side->drbd)
 		if (volume->disk < DRBD_INCONSISTENT)
 			return false;
@@ -223,6 +244,46 @@ static void plan_resync(struct repair *repair, const struct side *side)
 				is_tiebreaker(repair, side) ? "wait for the connection to"
 							    : "synchronize from",
 				source->name);
+}
+
+/*
+ * Whether SIDE is at either end of a link that must wait for a victim's resync. After an
+ * interruption, a former victim is known only by that resync, or by being refused.
+ */
+static bool connects_last(const struct repair *repair, const struct side *side)
+{
+	const struct side *source = repair->sides.source;
+
+	if (side->is_victim)
+		return true;
+	if (side == source || !side_is_linked(side, source) || drbd_is_tiebreaker(&side->drbd))
+		return false;
+	if (repair->sides.dispute == DISPUTE_MISMATCH)
+		return true;
+	if (!(TASKS(repair, side) & TASK_CONNECT))
+		return false;
+	for_each_side (other, &repair->sides)
+		if ((TASKS(repair, other) & TASK_AWAIT) &&
+		    (other == side || must_wait_for(repair, side, other)))
+			return true;
+	return false;
+}
+
+static void plan_connections(struct repair *repair)
+{
+	for_each_side (side, &repair->sides) {
+		keep_stopped_apart(repair, side);
+		for_each_side (other, &repair->sides)
+			if (takes_part(repair, side) && must_connect(repair, side, other))
+				repair_add_task(repair, side, TASK_CONNECT, "connect to %s",
+						other->name);
+	}
+	for_each_side (side, &repair->sides)
+		if (takes_part(repair, side))
+			plan_resync(repair, side);
+	for_each_side (side, &repair->sides)
+		if (connects_last(repair, side))
+			TASKS(repair, side) |= TASK_REJOIN;
 }
 
 /* Whether a tiebreaker accepts a replica shows only when both are connected and synchronized. */
@@ -419,14 +480,7 @@ static int plan_disk(struct repair *repair, struct ferry_error *err)
 	for_each_side (side, &repair->sides)
 		if (side->has_diverged)
 			return check_isolation(repair, side, err);
-	for_each_side (side, &repair->sides)
-		for_each_side (other, &repair->sides)
-			if (takes_part(repair, side) && must_connect(repair, side, other))
-				repair_add_task(repair, side, TASK_CONNECT, "connect to %s",
-						other->name);
-	for_each_side (side, &repair->sides)
-		if (takes_part(repair, side))
-			plan_resync(repair, side);
+	plan_connections(repair);
 	for_each_side (side, &repair->sides)
 		if (takes_part(repair, side) && is_tiebreaker(repair, side))
 			plan_tiebreaker(repair, side);

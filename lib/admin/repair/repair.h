@@ -38,6 +38,7 @@ enum repair_task {
 	TASK_START = 1 << 7, /* have Pacemaker start the replica */
 	TASK_AWAIT = 1 << 8, /* wait for its resync */
 	TASK_TIEBREAKER = 1 << 9, /* restart this tiebreaker if it refuses the replicas */
+	TASK_REJOIN = 1 << 10, /* connect to the replicas besides the source after the resyncs */
 };
 
 struct repair {

@@ -102,19 +102,24 @@ static int isolate_diverged(void *data, struct ferry_error *err)
 
 /*
  * After a demotion, DRBD 9 would overwrite the side to keep from any victim that it is connected
- * to. And an earlier run may have left that side waiting to discard its data.
+ * to. And an earlier run may have left that side waiting to discard its data. After a verification,
+ * a third replica must refuse the victims, because one that restarts connects to all of its peers.
  */
 static int separate_sides(void *data, struct ferry_error *err)
 {
 	const struct repair *repair = data;
+	const enum dispute dispute = repair->sides.dispute;
 	int r = 0;
 
-	for_each_side (side, &repair->sides)
-		if (r == 0 && repair->sides.dispute == DISPUTE_SPLIT_BRAIN && side_has_data(side) &&
-		    !side->is_victim) {
+	for_each_side (side, &repair->sides) {
+		if (r < 0 || side->is_victim || !side_has_data(side))
+			continue;
+		if (dispute == DISPUTE_SPLIT_BRAIN ||
+		    (dispute == DISPUTE_MISMATCH && (TASKS(repair, side) & TASK_REJOIN))) {
 			TASKS(repair, side) |= TASK_CONNECT;
 			r = disconnect_from_victims(repair, side, err);
 		}
+	}
 	return r;
 }
 
@@ -138,26 +143,14 @@ static int separate_victim(const struct repair *repair, const struct side *side,
 	return repair_call(repair, side, &repair_op_disconnect, args, NULL, err);
 }
 
-/* Whether SIDE is an intact replica that follows the source, while another one is damaged. */
-static bool is_bystander(const struct repair *repair, const struct side *side)
-{
-	return repair->sides.dispute == DISPUTE_MISMATCH && side != repair->sides.source &&
-	       !side->is_victim && !drbd_is_tiebreaker(&side->drbd) &&
-	       side_is_linked(side, repair->sides.source);
-}
-
-/* The other end disconnects too, because a victim that restarts connects to all of its peers. */
 static int separate_victims(void *data, struct ferry_error *err)
 {
 	const struct repair *repair = data;
 	int r = 0;
 
-	for_each_side (side, &repair->sides) {
+	for_each_side (side, &repair->sides)
 		if (r == 0 && side->is_victim)
 			r = separate_victim(repair, side, err);
-		if (r == 0 && is_bystander(repair, side))
-			r = disconnect_from_victims(repair, side, err);
-	}
 	return r;
 }
 
@@ -321,31 +314,13 @@ static int discard_data(void *data, struct ferry_error *err)
 	return r;
 }
 
-/*
- * Whether SIDE is at either end of a link that must wait for a victim's resync. After an
- * interruption, a former victim is known only by that resync, or by being refused.
- */
-static bool connects_last(const struct repair *repair, const struct side *side)
-{
-	if (side->is_victim || is_bystander(repair, side))
-		return true;
-	if (!(TASKS(repair, side) & TASK_CONNECT))
-		return false;
-	for_each_side (other, &repair->sides)
-		if ((TASKS(repair, other) & TASK_AWAIT) &&
-		    (other == side ? side_is_linked(side, repair->sides.source)
-				   : side_refuses(&repair->sides, side, other)))
-			return true;
-	return false;
-}
-
 static int connect_nodes(void *data, struct ferry_error *err)
 {
 	const struct repair *repair = data;
 	int r = 0;
 
 	for_each_side (side, &repair->sides)
-		if (r == 0 && (TASKS(repair, side) & TASK_CONNECT) && !connects_last(repair, side))
+		if (r == 0 && (TASKS(repair, side) & (TASK_CONNECT | TASK_REJOIN)) == TASK_CONNECT)
 			r = repair_connect(repair, side, NULL, err);
 	return r;
 }
@@ -385,7 +360,7 @@ static int rejoin_victims(void *data, struct ferry_error *err)
 	int r = 0;
 
 	for_each_side (side, &repair->sides) {
-		if (r < 0 || !connects_last(repair, side) || side->drbd.npeers < 2)
+		if (r < 0 || !(TASKS(repair, side) & TASK_REJOIN) || side->drbd.npeers < 2)
 			continue;
 		r = repair_await_resync(repair, err);
 		if (r == 0)

@@ -32,6 +32,8 @@ mark node3 /dev/vg0/vm1-drbd0 damaged
 ferry node1 verify --data
 # The pause stands for a resync that takes long, or that waits for another guest's.
 on node1 'drbdadm pause-sync vm1:node3/0'
+killed_at repair-save --keep node1 --save /srv
+ok "node2 refuses the victim before that is copied" node2_refuses
 killed_at repair-connect --keep node1
 must "node3 waits for the block" wait_until "that" 60 resync_is_paused
 
@@ -45,18 +47,31 @@ must "the next block is written" mark node1 /dev/mapper/ferry-vm1-0 new 6001
 witness_ticks vg0 5
 
 on node3 'dmesg -C'
+cut_between node1 node3
 admin 'crm_standby -N node3 -v off'
 must "its replica starts" await_disk_only_on "$DATA_NODES"
 must "node2 refuses it, or synchronizes it" wait_until "that" 60 is_apart_or_overtaken
-if node2_refuses; then
-	killed_at repair-rejoin
-fi
-ok "a repair does not connect the two before the resync" node2_refuses
+killed_at repair-rejoin --node node2
+ok "a repair of node2 does not connect the two before the resync" node2_refuses
+heal_between node1 node3
+must "node3 waits for the block again" wait_until "that" 60 resync_is_paused
+killed_at repair-rejoin
+ok "nor does one of all nodes" node2_refuses
 
 on node1 'drbdadm resume-sync vm1:node3/0'
 ferry node1 repair vm1 --yes
 expect_result "the next run completes it" 0
 is "the block is repaired" "$(read_mark node3)" right
 ok "the replicas are identical" vg_replicas_identical node2 node3
-ok "all replicas are back" replicas_whole
+must "all replicas are back" replicas_whole
+
+# A replica that is overwritten may be synchronized by any other.
+admin 'crm_standby -N node3 -v on'
+must "overwrite: the replica stops" await_disk_only_on "node1 node2"
+on node2 'drbdadm disconnect vm1:node3'
+ferry node1 repair vm1 --yes --node node3 --overwrite /dev/vg0/vm1-drbd0
+expect_result "overwrite: it waits for the end of the standby" 1 'node3 is in standby'
+ok "overwrite: node2 is ready for it" prints_exactly Connecting on node2 'drbdadm cstate vm1:node3'
+admin 'crm_standby -N node3 -v off'
+ok "overwrite: all replicas are back" replicas_whole
 test_end
