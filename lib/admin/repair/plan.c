@@ -136,6 +136,7 @@ static int plan_volumes(struct repair *repair, struct side *side, struct ferry_e
 				  "--overwrite \"%s\": not a backing device on %s; write it as "
 				  "drbdadm sh-ll-dev %s does there",
 				  repair->opts->overwrite, side->name, repair->conf.resource);
+	side->is_renewed = json_array_length(changes) > 0 && !json_get_bool(reply, "keeps_volume");
 	side->is_unreadable = json_get_bool(reply, "unreadable");
 	if (r == 0 && repair->sides.source && json_get_bool(reply, "diverged"))
 		return plan_isolation(repair, side, err);
@@ -192,15 +193,30 @@ static bool must_wait_for(const struct repair *repair, const struct side *side,
 			  const struct side *other)
 {
 	return side_refuses(&repair->sides, side, other) && !is_tiebreaker(repair, other) &&
-	       !(TASKS(repair, other) & TASK_VOLUMES);
+	       !other->is_renewed;
 }
 
-static void keep_stopped_apart(const struct repair *repair, struct side *side)
+/* Whether a replica that is being repaired waits for the resync of SIDE, even outside --node. */
+static bool is_waited_for(const struct repair *repair, const struct side *side)
 {
 	for_each_side (other, &repair->sides)
-		if (repair_find_host(repair, other->name) && !takes_part(repair, other) &&
-		    must_wait_for(repair, side, other))
-			side->kept_apart |= UINT64_C(1) << side_find_peer(side, other)->node_id;
+		if (repair_covers(repair, other) && must_wait_for(repair, other, side))
+			return takes_part(repair, side);
+	return false;
+}
+
+static void keep_stopped_apart(struct repair *repair, struct side *side)
+{
+	for_each_side (other, &repair->sides) {
+		if (!repair_find_host(repair, other->name) || takes_part(repair, other) ||
+		    !must_wait_for(repair, side, other))
+			continue;
+		side->kept_apart |= UINT64_C(1) << side_find_peer(side, other)->node_id;
+		g_ptr_array_add(repair->notes,
+				g_strdup_printf("%s stays disconnected from %s; run this again "
+						"once that replica runs",
+						side->name, other->name));
+	}
 }
 
 /* Even a connection that is waiting may have the address of a node that has been replaced. */
@@ -211,7 +227,8 @@ static bool must_connect(const struct repair *repair, const struct side *side,
 		return false;
 	if (side_is_linked(side, other))
 		return false;
-	if (!repair_covers(repair, side) && !repair_covers(repair, other))
+	if (!repair_covers(repair, side) && !repair_covers(repair, other) &&
+	    !(side == repair->sides.source && is_waited_for(repair, other)))
 		return false;
 	if (!takes_part(repair, other) && must_wait_for(repair, side, other))
 		return false;
@@ -222,9 +239,8 @@ static bool must_connect(const struct repair *repair, const struct side *side,
 /* Even outside --node, such a replica gets its other connections only after its resync. */
 static bool may_be_former_victim(const struct repair *repair, const struct side *side)
 {
-	for_each_side (other, &repair->sides)
-		if ((TASKS(repair, other) & TASK_CONNECT) && must_wait_for(repair, other, side))
-			return true;
+	if (is_waited_for(repair, side))
+		return true;
 	drbd_for_each_volume (volume, &side->drbd)
 		if (volume->disk < DRBD_INCONSISTENT)
 			return false;

@@ -15,6 +15,7 @@ struct side {
 	struct drbd_state drbd;
 	bool to_overwrite; /* the administrator has given up its devices, so it has no say */
 	int64_t new_volumes; /* bit I: this repair gives volume I another device, or its first */
+	bool is_renewed; /* this repair gives all of its volumes new metadata */
 	bool has_diverged; /* it is stopped, and has writes that the source lacks */
 	bool is_unreadable; /* it is stopped, stays so, and may have such writes */
 	uint64_t kept_apart; /* bit I: the peer with that node ID stays StandAlone */

@@ -757,8 +757,10 @@ static int provide_volumes(struct json_object *args, struct json_object *reply,
 		r = examine(&rebuild, volume, err);
 		if (r < 0)
 			return r;
-		if (!volume->rebuild)
+		if (!volume->rebuild) {
+			json_add_bool(reply, "keeps_volume", true);
 			continue;
+		}
 		if (json_get_bool(args, "apply")) {
 			r = take_down(&rebuild, err);
 			if (r == 0)

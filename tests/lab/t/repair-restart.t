@@ -42,6 +42,7 @@ must "its replica stops" await_disk_only_on "node1 node2"
 ferry node1 repair vm1 --yes
 expect_result "a repair cannot continue without it" 1 'node3 is in standby'
 ok "... and node2 keeps refusing it" node2_refuses
+expect_result "... which the plan says" 1 'node2 stays disconnected from node3'
 # A resync from node2 would copy this block, and clear the Primary's marks in the whole extent.
 must "the next block is written" mark node1 /dev/mapper/ferry-vm1-0 new 6001
 witness_ticks vg0 5
@@ -64,6 +65,10 @@ expect_result "the next run completes it" 0
 is "the block is repaired" "$(read_mark node3)" right
 ok "the replicas are identical" vg_replicas_identical node2 node3
 must "all replicas are back" replicas_whole
+
+on_each "node1 node2" 'drbdadm disconnect vm1:node3'
+repairs "node2 is repaired although the source refuses node3 too" node1 vm1 --node node2
+must "all replicas are back again" replicas_whole
 
 # A replica that is overwritten may be synchronized by any other.
 admin 'crm_standby -N node3 -v on'
