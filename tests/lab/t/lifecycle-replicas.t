@@ -108,7 +108,7 @@ on node2 'touch /run/done'
 wait $handler
 wait $growing
 is "... and then succeeds" $? 0
-must "the replicas are in order" replicas_whole
+must "the replicas are in sync" redundant vm1
 
 break_disk node3
 must "a disk fails" await_disk_only_on "node1 node2"
