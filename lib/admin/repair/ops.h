@@ -88,8 +88,8 @@ extern const struct node_op repair_op_forget;
  * Without "apply", this only checks, and with "config_only" just the configuration. It then replies
  * with "changes", an array of one line each. Any file "template" must exist. With DRBD's quorum
  * or "for_convert", "diverged" says that a stopped volume has data which the good replica's
- * "history" lacks, and "unreadable" that this is unknown. "keeps_volume" says that some volume
- * keeps its data.
+ * "history" lacks, and "unreadable" that this is unknown. "all_new" says that every volume gets new
+ * metadata.
  */
 extern const struct node_op repair_op_volumes;
 

@@ -136,7 +136,7 @@ static int plan_volumes(struct repair *repair, struct side *side, struct ferry_e
 				  "--overwrite \"%s\": not a backing device on %s; write it as "
 				  "drbdadm sh-ll-dev %s does there",
 				  repair->opts->overwrite, side->name, repair->conf.resource);
-	side->is_renewed = json_array_length(changes) > 0 && !json_get_bool(reply, "keeps_volume");
+	side->is_renewed = json_array_length(changes) > 0 && json_get_bool(reply, "all_new");
 	side->is_unreadable = json_get_bool(reply, "unreadable");
 	if (r == 0 && repair->sides.source && json_get_bool(reply, "diverged"))
 		return plan_isolation(repair, side, err);

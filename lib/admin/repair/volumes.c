@@ -736,6 +736,7 @@ static int provide_volumes(struct json_object *args, struct json_object *reply,
 	json_auto struct json_object *needs = json_object_new_object();
 	ferry_autoclose int lock = -1;
 	char resource[NAME_SIZE];
+	unsigned int rebuilt = 0;
 	int r;
 
 	if (json_read_string(args, "resource", name_valid, resource, sizeof resource, err) < 0 ||
@@ -757,10 +758,9 @@ static int provide_volumes(struct json_object *args, struct json_object *reply,
 		r = examine(&rebuild, volume, err);
 		if (r < 0)
 			return r;
-		if (!volume->rebuild) {
-			json_add_bool(reply, "keeps_volume", true);
+		if (!volume->rebuild)
 			continue;
-		}
+		rebuilt++;
 		if (json_get_bool(args, "apply")) {
 			r = take_down(&rebuild, err);
 			if (r == 0)
@@ -773,6 +773,7 @@ static int provide_volumes(struct json_object *args, struct json_object *reply,
 		if (r < 0)
 			return r;
 	}
+	json_add_bool(reply, "all_new", rebuilt == rebuild.conf.nvolumes);
 	return 0;
 }
 
