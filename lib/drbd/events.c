@@ -162,11 +162,11 @@ static struct drbd_volume *find_volume(struct drbd_state *state, int volume)
 	return NULL;
 }
 
-static struct drbd_peer *find_peer(struct drbd_state *state, int node_id)
+struct drbd_peer *drbd_find_peer(const struct drbd_state *state, int node_id)
 {
 	drbd_for_each_peer (peer, state)
 		if (peer->node_id == node_id)
-			return peer;
+			return (struct drbd_peer *)peer;
 	return NULL;
 }
 
@@ -251,7 +251,7 @@ static int feed_device(struct drbd_state *state, const struct event *event, bool
 static int find_or_add_peer(struct drbd_state *state, const struct event *event,
 			    struct drbd_peer **ret, struct ferry_error *err)
 {
-	struct drbd_peer *peer = find_peer(state, (int)event->node_id);
+	struct drbd_peer *peer = drbd_find_peer(state, (int)event->node_id);
 
 	if (!peer) {
 		if (state->npeers >= DRBD_MAX_PEERS)
@@ -271,7 +271,7 @@ static int find_or_add_peer(struct drbd_state *state, const struct event *event,
 static int feed_connection(struct drbd_state *state, const struct event *event, bool destroyed,
 			   struct ferry_error *err)
 {
-	struct drbd_peer *peer = find_peer(state, (int)event->node_id);
+	struct drbd_peer *peer = drbd_find_peer(state, (int)event->node_id);
 	enum drbd_role role = peer ? peer->role : DRBD_ROLE_UNKNOWN;
 	int r;
 
@@ -298,7 +298,7 @@ static int feed_connection(struct drbd_state *state, const struct event *event, 
 /* The initial state lists all paths to a peer, of which at most one is in use. */
 static int feed_path(struct drbd_state *state, const struct event *event)
 {
-	struct drbd_peer *peer = find_peer(state, (int)event->node_id);
+	struct drbd_peer *peer = drbd_find_peer(state, (int)event->node_id);
 
 	if (peer && event->established && (!peer->has_link || strcmp(event->kind, "change") == 0))
 		peer->has_link = strcmp(event->established, "yes") == 0;
@@ -308,7 +308,7 @@ static int feed_path(struct drbd_state *state, const struct event *event)
 static int feed_peer_device(struct drbd_state *state, const struct event *event, bool destroyed,
 			    struct ferry_error *err)
 {
-	struct drbd_peer *peer = find_peer(state, (int)event->node_id);
+	struct drbd_peer *peer = drbd_find_peer(state, (int)event->node_id);
 	struct drbd_peer_volume *vol =
 		peer ? drbd_peer_find_volume(peer, (int)event->volume) : NULL;
 	enum drbd_disk disk = vol ? vol->disk : DRBD_DISK_UNKNOWN;

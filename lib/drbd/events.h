@@ -111,6 +111,9 @@ int drbd_state_feed(struct drbd_state *state, const char *line, size_t len,
 int drbd_state_feed_lines(struct drbd_state *state, const char *text, size_t len,
 			  struct ferry_error *err);
 
+/* Returns the peer with that node ID, or NULL. It is writable only if STATE is. */
+struct drbd_peer *drbd_find_peer(const struct drbd_state *state, int node_id);
+
 /* Returns the volume of that number, or NULL. As with strchr(), it is writable only if PEER is. */
 struct drbd_peer_volume *drbd_peer_find_volume(const struct drbd_peer *peer, int volume);
 

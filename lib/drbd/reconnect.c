@@ -66,10 +66,9 @@ int drbd_disconnect_peer(const char *resource, const struct drbd_peer *peer, boo
 /* The connection to WANTED as STATE shows it. One that has been deleted counts as StandAlone. */
 static const char *get_connection(const struct drbd_state *state, const struct drbd_peer *wanted)
 {
-	drbd_for_each_peer (peer, state)
-		if (peer->node_id == wanted->node_id)
-			return peer->connection;
-	return "StandAlone";
+	const struct drbd_peer *peer = drbd_find_peer(state, wanted->node_id);
+
+	return peer ? peer->connection : "StandAlone";
 }
 
 static bool is_standalone(const struct drbd_state *state, void *arg)

@@ -85,10 +85,9 @@ int fence_read_cib_for_peer(struct view *view, const struct drbd_peer *peer,
 
 const struct drbd_peer *fence_find_connection(const struct drbd_state *state, int node_id)
 {
-	drbd_for_each_peer (peer, state)
-		if (node_id < 0 || peer->node_id == node_id)
-			return peer;
-	return NULL;
+	if (node_id >= 0)
+		return drbd_find_peer(state, node_id);
+	return state->npeers > 0 ? &state->peers[0] : NULL;
 }
 
 char *fence_format_ban(const struct view *view)

@@ -67,11 +67,9 @@ static bool is_complete(const struct drbd_state *state, unsigned int volumes)
 static const char *get_history(struct json_object *facts, const struct drbd_state *state)
 {
 	struct json_object *histories = json_object_object_get(facts, "histories");
+	const struct drbd_peer *peer = drbd_find_peer(state, 0);
 
-	drbd_for_each_peer (peer, state)
-		if (peer->node_id == 0)
-			return json_get_string(histories, peer->name);
-	return "";
+	return peer ? json_get_string(histories, peer->name) : "";
 }
 
 /*
