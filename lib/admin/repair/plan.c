@@ -223,6 +223,8 @@ static void keep_stopped_apart(struct repair *repair, struct side *side)
 static bool must_connect(const struct repair *repair, const struct side *side,
 			 const struct side *other)
 {
+	const struct drbd_peer *peer = side_find_peer(side, other);
+
 	if (!side->drbd.exists || (TASKS(repair, side) & TASK_START))
 		return false;
 	if (side_is_linked(side, other))
@@ -230,7 +232,7 @@ static bool must_connect(const struct repair *repair, const struct side *side,
 	if (!repair_covers(repair, side) && !repair_covers(repair, other) &&
 	    !(side == repair->sides.source && is_waited_for(repair, other)))
 		return false;
-	if (!takes_part(repair, other) && must_wait_for(repair, side, other))
+	if (peer && (side->kept_apart >> peer->node_id & 1))
 		return false;
 	/* A node in standby must find its peers ready when it starts. */
 	return other->facts && !other->is_unreadable && repair_find_host(repair, other->name);
