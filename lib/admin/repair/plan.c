@@ -287,6 +287,29 @@ static bool connects_last(const struct repair *repair, const struct side *side)
 	return false;
 }
 
+/* A third replica must refuse the victims of a verification: see separate_sides(). */
+static void plan_separation(struct repair *repair)
+{
+	const unsigned int planned = repair->plan->len;
+
+	if (repair->sides.dispute != DISPUTE_MISMATCH)
+		return;
+	for_each_side (side, &repair->sides) {
+		if (side->is_victim || !side_has_data(side) || !connects_last(repair, side))
+			continue;
+		for_each_side (victim, &repair->sides)
+			if (victim->is_victim)
+				repair_add_task(repair, side, 0,
+						"disconnect from %s until that is synchronized",
+						victim->name);
+	}
+	if (repair->plan->len > planned && drbd_conf_has_quorum(&repair->conf) &&
+	    !repair_stops_guest(repair))
+		g_ptr_array_add(repair->notes,
+				g_strdup("The Secondaries lack the quorum for a failover until "
+					 "this repair is complete, which includes any --save"));
+}
+
 static void plan_connections(struct repair *repair)
 {
 	for_each_side (side, &repair->sides) {
@@ -486,6 +509,7 @@ static int plan_disk(struct repair *repair, struct ferry_error *err)
 	if (r < 0)
 		return error_copy(err, &refusal);
 	r = repair_plan_config(repair, err);
+	plan_separation(repair);
 	for_each_side (side, &repair->sides)
 		if (r == 0 && side->facts && repair_find_host(repair, side->name))
 			r = plan_replica(repair, side, err);

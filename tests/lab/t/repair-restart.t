@@ -30,6 +30,9 @@ killed_at() {
 mark node1 /dev/mapper/ferry-vm1-0 right
 mark node3 /dev/vg0/vm1-drbd0 damaged
 ferry node1 verify --data
+ferry node1 repair vm1 --dry-run --keep node1 --save /srv
+expect_result "the plan has the disconnection" 0 'node2: disconnect from node3'
+expect_result "... and says what it costs" 0 'lack the quorum for a failover'
 # The pause stands for a resync that takes long, or that waits for another guest's.
 on node1 'drbdadm pause-sync vm1:node3/0'
 killed_at repair-save --keep node1 --save /srv
