@@ -491,18 +491,38 @@ int drbd_detach(int minor, struct ferry_deadline deadline, struct ferry_error *e
 	return run_drbdsetup("detach", device, deadline, &code, err);
 }
 
+static bool has_detached(const struct drbd_state *state, void *arg)
+{
+	drbd_for_each_volume (volume, state)
+		if (volume->disk != DRBD_DISKLESS)
+			return false;
+	return true;
+}
+
 int drbd_fail_io(const struct drbd_state *state, struct ferry_deadline deadline,
 		 struct ferry_error *err)
 {
+	struct drbd_state detached;
+	int r;
+
 	drbd_for_each_volume (volume, state) {
 		g_autofree char *minor = g_strdup_printf("%d", volume->minor);
 		g_autofree char *what = g_strconcat("drbdsetup detach ", minor, NULL);
-		int code, r = run_tool(what, ARGV(drbd_setup_program(), "detach", minor, "--force"),
-				       deadline, &code, err);
+		int code;
 
+		r = run_tool(what, ARGV(drbd_setup_program(), "detach", minor, "--force"), deadline,
+			     &code, err);
 		if (r < 0)
 			return r;
 	}
+	/*
+	 * A forced detach returns while DRBD still writes the metadata. Until then, resume-io would
+	 * store a new generation there, which the peer takes for a split brain. Source:
+	 * adm_detach() and drbd_adm_resume_io().
+	 */
+	r = drbd_wait(state->resource, has_detached, NULL, deadline, &detached, err);
+	if (r < 0)
+		return r;
 	trace_event("detached", "%s", state->resource);
 	return drbd_resume_io(state, deadline, err);
 }

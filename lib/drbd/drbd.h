@@ -232,7 +232,7 @@ int drbd_force_primary(const char *resource, struct ferry_deadline deadline,
 int drbd_secondary(const struct drbd_state *state, struct ferry_deadline deadline,
 		   struct ferry_error *err);
 
-/* Make suspended I/O fail: detach all disks by force, then resume it. */
+/* Make suspended I/O fail: detach all disks by force, and resume it once they are Diskless. */
 int drbd_fail_io(const struct drbd_state *state, struct ferry_deadline deadline,
 		 struct ferry_error *err);
 

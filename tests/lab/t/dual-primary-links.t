@@ -48,6 +48,11 @@ scenario() {
 	[ "$tap_failed" = 0 ] || test_end
 }
 
+# The loser of two Primaries detaches its disk. DRBD calls this handler in the middle of that, so
+# the detach takes as long as on a busy node.
+slow='s|handlers {|& pri-on-incon-degr "sleep 3";|'
+on_each "$DATA_NODES" "sed -i '$slow' /etc/drbd.d/$RES.res && sync &&
+	drbdadm dump $RES | grep -q sleep" || bail_out "the handler cannot be added"
 ok "the guest starts" dual_up $VM $RES
 wait_until "$VM to settle" 120 settled
 wait_cluster_idle 120
