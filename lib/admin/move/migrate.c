@@ -106,7 +106,7 @@ static int cancel(struct move *move, const char *source, struct ferry_error *err
 		return r;
 	if (move->state.failure[0])
 		return move_recover_guest(move, err);
-	return move_release(move, err);
+	return move_release(move, source, err);
 }
 
 int move_cancel(const struct move_opts *opts, struct move_result *ret_result,
@@ -153,7 +153,7 @@ static int give_up(struct move *move, const char *source, struct ferry_error *er
 	r = move_load(move, err);
 	if (r < 0)
 		return r;
-	return move_release(move, err);
+	return move_release(move, source, err);
 }
 
 static int recover_on_source(struct move *move, const char *source, struct ferry_error *err)
@@ -278,5 +278,5 @@ int move_run(const struct move_opts *opts, const char *target, struct move_resul
 		move.state.history.booted > MAX(before.booted, move.state.history.resumed);
 	if (move.state.history.resumed > before.resumed && !ret_result->rebooted)
 		ret_result->downtime_ms = move.state.history.downtime_ms;
-	return move_release(&move, err);
+	return move_release(&move, target, err);
 }

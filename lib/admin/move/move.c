@@ -127,8 +127,13 @@ int move_pin(struct move *move, const char *node, struct ferry_error *err)
 	return scheduler_pin(&move->view, move->guest, node, move->opts->deadline, err);
 }
 
-int move_release(struct move *move, struct ferry_error *err)
+int move_release(struct move *move, const char *node, struct ferry_error *err)
 {
+	g_autofree char *xpath =
+		g_strdup_printf("/cib/configuration/constraints/rsc_location[@id='" PIN_PREFIX
+				"%s']"
+				"[@node='%s' or rule/expression/@value='%s']",
+				move->guest->placed, node, node);
 	xml_autodoc xmlDoc *cib = xmlCopyDoc(move->view.cib, 1);
 	struct prediction prediction;
 	int r;
@@ -142,7 +147,8 @@ int move_release(struct move *move, struct ferry_error *err)
 	}
 	if (move->result->pinned)
 		return 0;
-	return move_pin(move, NULL, err);
+	move->idle_polls = 0;
+	return pacemaker_remove(xpath, move->opts->deadline, err);
 }
 
 /*

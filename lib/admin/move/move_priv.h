@@ -60,10 +60,11 @@ int move_pin(struct move *move, const char *node, struct ferry_error *err);
 int move_keep_on(struct move *move, const char *node, struct ferry_error *err);
 
 /*
- * Delete the pin, unless the guest might leave its node without it; the result's member "pinned"
- * says which. The cluster must be idle.
+ * Delete the pin to NODE, unless the guest might leave its node without it; the result's member
+ * "pinned" says which. A pin to another node has the same ID, but belongs to a later move, and
+ * stays. The cluster must be idle.
  */
-int move_release(struct move *move, struct ferry_error *err);
+int move_release(struct move *move, const char *node, struct ferry_error *err);
 
 /* Run OP on NODE, with the resource's "id" and the domain's "name" as its arguments. */
 int move_call(const struct move *move, const char *node, const struct node_op *op,

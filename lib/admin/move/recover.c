@@ -133,6 +133,7 @@ static int settle(struct move *move, struct ferry_error *err)
 	const bool after_move = move->state.failure[0] || (move->state.failed && !wanted[0]);
 	const bool pinning = after_move && node[0] && !move_is_on(move, wanted);
 	const bool releasing = pinning || (after_move && wanted[0]);
+	g_autofree char *pinned_to = g_strdup(pinning ? node : wanted);
 	int r;
 
 	if (pinning &&
@@ -147,7 +148,7 @@ static int settle(struct move *move, struct ferry_error *err)
 	if (!releasing ||
 	    !move_announce(move, for_shell("crm resource clear %s"), move->guest->placed))
 		return 0;
-	return move_release(move, err);
+	return move_release(move, pinned_to, err);
 }
 
 static int run_discard(struct json_object *args, struct json_object *reply,

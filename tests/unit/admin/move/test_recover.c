@@ -67,6 +67,7 @@ static struct cluster {
 	bool degraded; /* crm_mon lists such a monitor of the guest */
 	bool pruned; /* the history of its last migration */
 	int pin_error;
+	const char *pinned_to; /* the node that the pin names after the guest's refresh, or NULL */
 	xmlDoc *cib; /* replaces the one above, unless it is NULL */
 	unsigned int rounds; /* of the supervisor */
 	struct migration_record record;
@@ -179,6 +180,10 @@ WRAP(int, resources_refresh, const char *id, bool only_failures, struct ferry_de
 {
 	if (cluster.blocked && g_str_equal(id, "vm1")) {
 		cluster.blocked = false;
+		if (cluster.pinned_to)
+			xml_add(xml_xpath_node(xmlDocGetRootElement(cluster.cib), "//constraints"),
+				"rsc_location", "id", "cli-prefer-vm1", "node", cluster.pinned_to,
+				NULL);
 		return 0;
 	}
 	if (cluster.degraded) {
@@ -531,6 +536,24 @@ static void expect_supervisor(const char *guest, int result, unsigned int rounds
 	assert_int_equal(cluster.rounds, rounds);
 }
 
+/* An administrator's move replaces the pin of a recovery, and has the same ID. */
+static void test_later_move_is_kept(void **state)
+{
+	g_autofree char *xml = g_strdup_printf(cib, "");
+
+	for (int is_later = 0; is_later <= 1; is_later++) {
+		xml_autodoc xmlDoc *doc = xmlReadDoc(BAD_CAST xml, NULL, NULL, 0);
+
+		cluster.cib = doc;
+		cluster.blocked = true;
+		cluster.pinned_to = is_later ? "node2" : "node1";
+		assert_int_equal(recover(), 0);
+		assert_int_equal(xml_xpath_node(xmlDocGetRootElement(doc), "//rsc_location") !=
+					 NULL,
+				 is_later);
+	}
+}
+
 static void test_supervisor_retries(void **state)
 {
 	static const int errors[] = { -EIO, -ENOENT, -EPERM, -EEXIST };
@@ -672,6 +695,7 @@ int main(void)
 		cmocka_unit_test_setup(test_clocks, reset),
 		cmocka_unit_test_setup(test_discard_needs_proof, reset),
 		cmocka_unit_test_setup(test_move_of_placeholder, reset),
+		cmocka_unit_test_setup(test_later_move_is_kept, reset),
 		cmocka_unit_test_setup(test_supervisor_retries, reset),
 		cmocka_unit_test_setup(test_supervisor_finishes_the_migration, reset),
 		cmocka_unit_test_setup(test_supervisor_repeats_the_recovery, reset),
