@@ -493,10 +493,7 @@ int drbd_detach(int minor, struct ferry_deadline deadline, struct ferry_error *e
 
 static bool has_detached(const struct drbd_state *state, void *arg)
 {
-	drbd_for_each_volume (volume, state)
-		if (volume->disk != DRBD_DISKLESS)
-			return false;
-	return true;
+	return !drbd_any_disk_attached(state);
 }
 
 int drbd_fail_io(const struct drbd_state *state, struct ferry_deadline deadline,

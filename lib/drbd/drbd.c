@@ -36,7 +36,6 @@ int drbd_conf_load(const char *resource, struct ferry_deadline deadline, struct 
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct drbd_state state;
 	struct drbd_conf conf;
-	bool attached = false;
 	int r = drbd_get_state(resource, deadline, &state, err);
 
 	if (r < 0)
@@ -53,9 +52,7 @@ int drbd_conf_load(const char *resource, struct ferry_deadline deadline, struct 
 	 * The kernel's list of volumes may be incomplete during a start. It is complete once a disk
 	 * is attached, because all minors are created first.
 	 */
-	drbd_for_each_volume (volume, &state)
-		attached |= volume->disk != DRBD_DISKLESS;
-	if (!attached && state.role != DRBD_PRIMARY)
+	if (!drbd_any_disk_attached(&state) && state.role != DRBD_PRIMARY)
 		return 0;
 	ret_conf->nvolumes = state.nvolumes;
 	for (unsigned int i = 0; i < state.nvolumes; i++) {

@@ -139,6 +139,9 @@ uint64_t drbd_peer_out_of_sync_kib(const struct drbd_peer *peer);
 /* Every volume's local disk is UpToDate (false when there is none). */
 bool drbd_all_uptodate(const struct drbd_state *state);
 
+/* Some volume is not Diskless. A disk that is still being attached or detached counts. */
+bool drbd_any_disk_attached(const struct drbd_state *state);
+
 /*
  * The state is complete, I/O is not suspended, all local disks are UpToDate, and all peers with a
  * replica (at least one) are Connected, UpToDate, and Established or being verified.

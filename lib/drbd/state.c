@@ -18,6 +18,14 @@ bool drbd_all_uptodate(const struct drbd_state *state)
 	return state->exists && state->nvolumes > 0;
 }
 
+bool drbd_any_disk_attached(const struct drbd_state *state)
+{
+	drbd_for_each_volume (volume, state)
+		if (volume->disk != DRBD_DISKLESS)
+			return true;
+	return false;
+}
+
 bool drbd_any_peer_primary(const struct drbd_state *state)
 {
 	drbd_for_each_peer (peer, state)
