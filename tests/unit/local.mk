@@ -354,7 +354,7 @@ tests_unit_admin_adopt_test_adopt_LDFLAGS = $(call wrap, \
 tests_unit_admin_move_test_recover_LDFLAGS = $(call wrap, \
 	pacemaker_query pacemaker_local_node run_with_stdio node_call_all pacemaker_is_idle \
 	resources_refresh resources_await_idle history_prune deadline_sleep supervisor_lock \
-	migration_file_read scheduler_predict scheduler_pin agent_run \
+	migration_file_read scheduler_predict agent_run pacemaker_create pacemaker_replace \
 	pacemaker_remove vm_identity_missing)
 
 UNIT_TESTS += \

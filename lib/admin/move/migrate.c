@@ -101,7 +101,7 @@ static int cancel(struct move *move, const char *source, struct ferry_error *err
 	int r = stop_moving(move, source, &pinned, err);
 
 	if (r == -EALREADY && pinned)
-		move_pin(move, wanted[0] ? wanted : NULL, NULL);
+		move_pin(move, source, wanted[0] ? wanted : NULL, NULL);
 	if (r < 0)
 		return r;
 	if (move->state.failure[0])
@@ -141,10 +141,13 @@ int move_cancel(const struct move_opts *opts, struct move_result *ret_result,
  * Withdraw a move that Pacemaker has not carried out. The pin is not simply deleted, because it may
  * have replaced an earlier one that kept the guest on SOURCE.
  */
-static int give_up(struct move *move, const char *source, struct ferry_error *err)
+static int give_up(struct move *move, const char *source, const char *target,
+		   struct ferry_error *err)
 {
-	int r = move_pin(move, source, err);
+	int r = move_pin(move, target, source, err);
 
+	if (r == -ESTALE) /* a later move has replaced this one */
+		r = error_ignore(err);
 	if (r < 0)
 		return r;
 	r = resources_await_idle(move->opts->deadline, err);
@@ -156,14 +159,15 @@ static int give_up(struct move *move, const char *source, struct ferry_error *er
 	return move_release(move, source, err);
 }
 
-static int recover_on_source(struct move *move, const char *source, struct ferry_error *err)
+static int recover_on_source(struct move *move, const char *source, const char *target,
+			     struct ferry_error *err)
 {
 	int r;
 
 	if (move->state.failure[0])
 		r = move_recover_guest(move, err);
 	else
-		r = give_up(move, source, err);
+		r = give_up(move, source, target, err);
 	if (r < 0)
 		return r;
 	return move_acknowledge(move, err);
@@ -198,9 +202,9 @@ static int report_failure(struct move *move, const char *source, const char *tar
 		return error_fail(err, ECANCELED, "%s: " MIGRATION_CANCELLED, id);
 	if (!move_is_on(move, source) || !move_is_active(move))
 		log_warning("see ferry log %s, and then: ferry recover %s", id, id);
-	else if (recover_on_source(move, source, &cause) < 0)
+	else if (recover_on_source(move, source, target, &cause) < 0)
 		log_warning("%s; run: ferry recover %s", cause.text, id);
-	else
+	else if (move_is_on(move, source))
 		log_info("%s is still %s on %s, and is managed", id,
 			 move_result_state(move->result), source);
 	return error_fail(err, EIO, "%s has not migrated to %s: %s", id, target, reason);
@@ -266,7 +270,7 @@ int move_run(const struct move_opts *opts, const char *target, struct move_resul
 	source = g_strdup(move.state.node);
 	before = move.state.history;
 	announcement = report_announce_move(move.guest->id);
-	r = move_pin(&move, target, err);
+	r = move_pin(&move, scheduler_get_pin(&move.view, move.guest), target, err);
 	if (r < 0)
 		return r;
 	r = await_move(&move, source, target, err);

@@ -121,19 +121,14 @@ bool move_announce(const struct move *move, const char *fmt, ...)
 	return !move->opts->dry_run;
 }
 
-int move_pin(struct move *move, const char *node, struct ferry_error *err)
+int move_pin(struct move *move, const char *from, const char *to, struct ferry_error *err)
 {
 	move->idle_polls = 0;
-	return scheduler_pin(&move->view, move->guest, node, move->opts->deadline, err);
+	return scheduler_pin(move->guest, from, to, move->opts->deadline, err);
 }
 
 int move_release(struct move *move, const char *node, struct ferry_error *err)
 {
-	g_autofree char *xpath =
-		g_strdup_printf("/cib/configuration/constraints/rsc_location[@id='" PIN_PREFIX
-				"%s']"
-				"[@node='%s' or rule/expression/@value='%s']",
-				move->guest->placed, node, node);
 	xml_autodoc xmlDoc *cib = xmlCopyDoc(move->view.cib, 1);
 	struct prediction prediction;
 	int r;
@@ -145,10 +140,7 @@ int move_release(struct move *move, const char *node, struct ferry_error *err)
 				      NULL);
 		move->result->pinned = (r < 0 && r != -ELOOP) || prediction.leaves;
 	}
-	if (move->result->pinned)
-		return 0;
-	move->idle_polls = 0;
-	return pacemaker_remove(xpath, move->opts->deadline, err);
+	return move->result->pinned ? 0 : move_pin(move, node, NULL, err);
 }
 
 /*
@@ -171,7 +163,7 @@ static char *format_other_moves(const struct move *move, const char *node)
 int move_keep_on(struct move *move, const char *node, struct ferry_error *err)
 {
 	g_autofree char *xpath = format_other_moves(move, node);
-	int r = move_pin(move, node, err);
+	int r = move_pin(move, scheduler_get_pin(&move->view, move->guest), node, err);
 
 	if (r < 0)
 		return r;

@@ -53,10 +53,13 @@ bool move_runs_here(const struct move *move);
 /* Report the command that is equivalent to the next step. Returns false in a dry run. */
 bool move_announce(const struct move *move, const char *fmt, ...) G_GNUC_PRINTF(2, 3);
 
-/* Set the constraint that pins the guest to NODE, or delete it if NODE is NULL. */
-int move_pin(struct move *move, const char *node, struct ferry_error *err);
+/* Call scheduler_pin() for the guest, and count the cluster as busy. */
+int move_pin(struct move *move, const char *from, const char *to, struct ferry_error *err);
 
-/* Pin the guest to NODE, and delete the constraints of other moves away from NODE. */
+/*
+ * Pin the guest to NODE, and delete the constraints of other moves away from NODE. Returns -ESTALE,
+ * and changes nothing, if a move to another node has been ordered since move_load().
+ */
 int move_keep_on(struct move *move, const char *node, struct ferry_error *err);
 
 /*

@@ -139,6 +139,8 @@ static int settle(struct move *move, struct ferry_error *err)
 	if (pinning &&
 	    move_announce(move, for_shell("crm resource move %s %s"), move->guest->placed, node)) {
 		r = move_keep_on(move, node, err);
+		if (r == -ESTALE) /* a later move has been ordered, which the cleanup then starts */
+			r = error_ignore(err);
 		if (r < 0)
 			return r;
 	}

@@ -5,12 +5,18 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/admin/cib/manage.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/cluster/simulate.h"
+#include "lib/util/cluster_shell.h"
 #include "lib/util/xml.h"
 
+/* The pin of a move with a lifetime names its node in a rule. */
+#define PIN_NODE_XPATH "@node | rule/expression[@attribute='#uname']/@value"
+/* A format for the pin of a resource, provided that it names one of two nodes. */
+#define PIN_XPATH \
+	"/cib/configuration/constraints/rsc_location[@id='" PIN_PREFIX "%s']" \
+	"[string(" PIN_NODE_XPATH ")='%s' or string(" PIN_NODE_XPATH ")='%s']"
 #define TRANSITIONS_MAX 3 /* with a placeholder, the promotion may get one of its own */
 
 static xmlNode *get_constraints(xmlDoc *cib)
@@ -25,12 +31,12 @@ static xmlNode *find_pin(xmlDoc *cib, const struct managed_guest *guest)
 	return (xmlNode *)cib_child(get_constraints(cib), "rsc_location", "id", id);
 }
 
-static void add_pin(xmlNode *constraints, const struct managed_guest *guest, const char *node)
+static void add_pin(xmlNode *parent, const struct managed_guest *guest, const char *node)
 {
 	g_autofree char *id = g_strconcat(PIN_PREFIX, guest->placed, NULL);
 
-	xml_add(constraints, "rsc_location", "id", id, "rsc", guest->placed, "role", "Started",
-		"node", node, "score", "INFINITY", NULL);
+	xml_add(parent, "rsc_location", "id", id, "rsc", guest->placed, "role", "Started", "node",
+		node, "score", "INFINITY", NULL);
 }
 
 void scheduler_set_pin(xmlDoc *cib, const struct managed_guest *guest, const char *node)
@@ -42,31 +48,54 @@ void scheduler_set_pin(xmlDoc *cib, const struct managed_guest *guest, const cha
 
 const char *scheduler_get_pin(const struct view *view, const struct managed_guest *guest)
 {
-	const xmlNode *pin = find_pin(view->cib, guest);
-	const xmlNode *expression = xml_xpath_node(pin, "rule/expression[@attribute='#uname']");
+	const xmlNode *node = xml_xpath_node(find_pin(view->cib, guest), PIN_NODE_XPATH);
 
-	return expression ? cib_attr(expression, "value") : cib_attr(pin, "node");
+	return node ? cib_attr(node->parent, (const char *)node->name) : "";
 }
 
-int scheduler_pin(const struct view *view, const struct managed_guest *guest, const char *node,
-		  struct ferry_deadline deadline, struct ferry_error *err)
+/* Store a pin to NODE in place of the match of XPATH, or as a new one if there is no pin. */
+static int store_pin(const struct managed_guest *guest, const char *node, const char *xpath,
+		     bool exists, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	g_autofree char *xpath =
-		g_strdup_printf("/cib/configuration/constraints/*[@id='" PIN_PREFIX "%s']",
-				guest->placed);
-	xml_autodoc xmlDoc *doc = xml_new_doc(xmlNewNode(NULL, BAD_CAST "constraints"));
+	xml_autodoc xmlDoc *doc = xmlNewDoc(NULL);
+	g_autofree char *xml = NULL;
 	int r;
 
-	/* The pin of a move with a lifetime has a rule, which a merge would keep. */
-	if (!node || xml_child(find_pin(view->cib, guest), "rule")) {
-		r = pacemaker_remove(xpath, deadline, err);
-		if (r < 0)
+	add_pin((xmlNode *)doc, guest, node);
+	r = xml_print(doc, &xml, err);
+	if (r < 0)
+		return r;
+	/* EXISTS is only what the caller saw last, so the other request follows if one fails. */
+	for (int attempt = 0; attempt < 2; attempt++, exists = !exists) {
+		r = exists ? pacemaker_replace(xpath, xml, deadline, err)
+			   : pacemaker_create("constraints", xml, deadline, err);
+		if (r != -ESTALE)
 			return r;
+		error_clear(err);
 	}
-	if (!node)
-		return 0;
-	add_pin(xmlDocGetRootElement(doc), guest, node);
-	return resources_merge(doc, deadline, err);
+	return error_fail(err, ESTALE,
+			  "another command has just changed the constraint " PIN_PREFIX
+			  "%s; see ferry status %s",
+			  guest->placed, guest->id);
+}
+
+int scheduler_pin(const struct managed_guest *guest, const char *from, const char *to,
+		  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *const nodes[] = { from, to ? to : from };
+	g_autofree char *xpath = NULL;
+
+	for (size_t i = 0; i < G_N_ELEMENTS(nodes); i++)
+		if (nodes[i][0] && !name_valid(nodes[i]))
+			return error_fail(err, EINVAL,
+					  for_shell("the constraint " PIN_PREFIX
+						    "%s: invalid node name '%.60s'; run: "
+						    "crm resource clear %s"),
+					  guest->placed, nodes[i], guest->placed);
+	xpath = g_strdup_printf(PIN_XPATH, guest->placed, nodes[0], nodes[1]);
+	if (!to)
+		return pacemaker_remove(xpath, deadline, err);
+	return store_pin(guest, to, xpath, from[0] != '\0', deadline, err);
 }
 
 /* Returns the ID of the resource on which ACTION, an <rsc_op> of the graph, operates. */

@@ -14,8 +14,15 @@ void scheduler_set_pin(xmlDoc *cib, const struct managed_guest *guest, const cha
 /* Returns the node to which GUEST is pinned, owned by VIEW; or "". */
 const char *scheduler_get_pin(const struct view *view, const struct managed_guest *guest);
 
-/* Like scheduler_set_pin(), in the live cluster. Does not wait for the effect. */
-int scheduler_pin(const struct view *view, const struct managed_guest *guest, const char *node,
+/*
+ * In the live cluster, change GUEST's pin to the node FROM ("": there is no pin) into one to the
+ * node TO, or delete it if TO is NULL. Does not wait for the effect.
+ *
+ * Every move of a guest uses the same constraint, so a pin that names neither node belongs to a
+ * later move and is left as it is. A deletion then returns 0, and a change returns -ESTALE.
+ * Returns -EINVAL if a node's name is not valid.
+ */
+int scheduler_pin(const struct managed_guest *guest, const char *from, const char *to,
 		  struct ferry_deadline deadline, struct ferry_error *err);
 
 struct prediction {

@@ -32,6 +32,11 @@
 /* After this many rounds of a supervisor, a newer one has taken its lock. */
 #define ROUNDS_MAX 20
 
+#define PIN(node) "<rsc_location id='cli-prefer-vm1' rsc='vm1' node='" node "'/>"
+#define PIN_WITH_LIFETIME(node) \
+	"<rsc_location id='cli-prefer-vm1' rsc='vm1'><rule><expression attribute='#uname' " \
+	"value='" node "'/><date_expression/></rule></rsc_location>"
+
 static const char cib[] =
 	"<cib><configuration><nodes><node id='1' uname='node1'/><node id='2' "
 	"uname='node2'/></nodes>"
@@ -67,7 +72,8 @@ static struct cluster {
 	bool degraded; /* crm_mon lists such a monitor of the guest */
 	bool pruned; /* the history of its last migration */
 	int pin_error;
-	const char *pinned_to; /* the node that the pin names after the guest's refresh, or NULL */
+	/* Another command's pin, which arrives once at that moment; or NULL. */
+	const char *move_at_refresh, *move_before_write;
 	xmlDoc *cib; /* replaces the one above, unless it is NULL */
 	unsigned int rounds; /* of the supervisor */
 	struct migration_record record;
@@ -88,6 +94,37 @@ WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_dea
 		return 0;
 	}
 	return xml_read_doc(xml, strlen(xml), strlen(xml) + 1, "cib", ret_doc, err);
+}
+
+/* Store *PIN, unless it is NULL, as crm resource move does. */
+static void order_move(const char **pin)
+{
+	if (!*pin)
+		return;
+	xml_remove_all(xmlDocGetRootElement(cluster.cib), "//*[@id='cli-prefer-vm1']");
+	add_xml(cluster.cib, "//constraints", take_ptr(*pin));
+}
+
+WRAP(int, pacemaker_create, const char *section, const char *xml, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	if (!cluster.cib)
+		return file_error("pin", cluster.pin_error, err);
+	order_move(&cluster.move_before_write);
+	if (xml_xpath_node(xmlDocGetRootElement(cluster.cib), "//*[@id='cli-prefer-vm1']"))
+		return error_fail(err, ESTALE, "simulated");
+	add_xml(cluster.cib, "//constraints", xml);
+	return 0;
+}
+
+WRAP(int, pacemaker_replace, const char *xpath, const char *xml, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	order_move(&cluster.move_before_write);
+	if (!xml_xpath_node(xmlDocGetRootElement(cluster.cib), xpath))
+		return error_fail(err, ESTALE, "simulated");
+	order_move(&xml);
+	return 0;
 }
 
 WRAP(int, pacemaker_remove, const char *xpath, struct ferry_deadline deadline,
@@ -180,10 +217,7 @@ WRAP(int, resources_refresh, const char *id, bool only_failures, struct ferry_de
 {
 	if (cluster.blocked && g_str_equal(id, "vm1")) {
 		cluster.blocked = false;
-		if (cluster.pinned_to)
-			xml_add(xml_xpath_node(xmlDocGetRootElement(cluster.cib), "//constraints"),
-				"rsc_location", "id", "cli-prefer-vm1", "node", cluster.pinned_to,
-				NULL);
+		order_move(&cluster.move_at_refresh);
 		return 0;
 	}
 	if (cluster.degraded) {
@@ -258,12 +292,6 @@ WRAP(int, scheduler_predict, xmlDoc *doc, const struct managed_guest *guest,
 {
 	*ret_prediction = (struct prediction){ .node = "node1" };
 	return 0;
-}
-
-WRAP(int, scheduler_pin, const struct view *view, const struct managed_guest *guest,
-     const char *node, struct ferry_deadline deadline, struct ferry_error *err)
-{
-	return file_error("pin", cluster.pin_error, err);
 }
 
 static struct ferry_error error;
@@ -536,22 +564,77 @@ static void expect_supervisor(const char *guest, int result, unsigned int rounds
 	assert_int_equal(cluster.rounds, rounds);
 }
 
-/* An administrator's move replaces the pin of a recovery, and has the same ID. */
-static void test_later_move_is_kept(void **state)
+/* Recover from a failed move, whose pin is PIN or NULL, and return the pin that is left, or "". */
+static const char *recover_with_pin(const char *pin, int result)
 {
 	g_autofree char *xml = g_strdup_printf(cib, "");
+	xml_autodoc xmlDoc *doc = parse_xml(xml);
+	g_autofree char *node = NULL;
 
-	for (int is_later = 0; is_later <= 1; is_later++) {
-		xml_autodoc xmlDoc *doc = xmlReadDoc(BAD_CAST xml, NULL, NULL, 0);
+	cluster.cib = doc;
+	cluster.blocked = true;
+	if (pin)
+		add_xml(doc, "//constraints", pin);
+	assert_int_equal(recover(), result);
+	node = xml_xpath_string(xmlDocGetRootElement(doc),
+				"//rsc_location/@node | //rsc_location//@value");
+	return g_intern_string(node ? node : "");
+}
 
-		cluster.cib = doc;
-		cluster.blocked = true;
-		cluster.pinned_to = is_later ? "node2" : "node1";
-		assert_int_equal(recover(), 0);
-		assert_int_equal(xml_xpath_node(xmlDocGetRootElement(doc), "//rsc_location") !=
-					 NULL,
-				 is_later);
+static void test_failed_move_is_withdrawn(void **state)
+{
+	assert_string_equal(recover_with_pin(NULL, 0), "");
+	assert_string_equal(recover_with_pin(PIN("node2"), 0), "");
+	assert_string_equal(recover_with_pin(PIN_WITH_LIFETIME("node2"), 0), "");
+	assert_string_equal(recover_with_pin(PIN_WITH_LIFETIME("node1"), 0), "");
+	assert_string_equal(recover_with_pin("<rsc_location id='cli-prefer-vm1'/>", 0), "");
+}
+
+/* An administrator's move replaces the pin of a recovery, and has the same ID. */
+static void test_move_during_cleanup_is_kept(void **state)
+{
+	cluster.move_at_refresh = PIN("node2");
+	assert_string_equal(recover_with_pin(PIN("node2"), 0), "node2");
+	cluster.move_at_refresh = PIN_WITH_LIFETIME("node2");
+	assert_string_equal(recover_with_pin(NULL, 0), "node2");
+}
+
+static void test_move_before_cleanup_is_kept(void **state)
+{
+	cluster.move_before_write = PIN("node2");
+	assert_string_equal(recover_with_pin(NULL, 0), "node2");
+	cluster.move_before_write = PIN_WITH_LIFETIME("node2");
+	assert_string_equal(recover_with_pin(NULL, 0), "node2");
+	cluster.move_before_write = PIN("node3");
+	assert_string_equal(recover_with_pin(PIN("node2"), 0), "node3");
+	assert_false(cluster.blocked);
+}
+
+/* As ferry cancel and the supervisor do. */
+static void test_two_commands_withdraw_a_move(void **state)
+{
+	static const char *const pins[] = { "", "node2" };
+	const struct managed_guest guest = { .id = "vm1", .placed = "vm1" };
+	g_autofree char *xml = g_strdup_printf(cib, "");
+	xml_autodoc xmlDoc *doc = parse_xml(xml);
+
+	cluster.cib = doc;
+	for (size_t i = 0; i < G_N_ELEMENTS(pins); i++) {
+		/* The other command has deleted its pin already, or has only set it. */
+		xml_remove_all(xmlDocGetRootElement(doc), "//rsc_location");
+		assert_int_equal(scheduler_pin(&guest, pins[i], "node1", deadline_never(), NULL),
+				 0);
+		assert_int_equal(scheduler_pin(&guest, pins[i], "node1", deadline_never(), NULL),
+				 0);
+		select_node(doc, "//rsc_location[@node='node1']");
 	}
+}
+
+static void test_invalid_node_of_pin(void **state)
+{
+	recover_with_pin(PIN("x&apos; or &apos;1"), -EINVAL);
+	assert_string_equal(error.text, "the constraint cli-prefer-vm1: invalid node name "
+					"'x' or '1'; run: crm resource clear vm1");
 }
 
 static void test_supervisor_retries(void **state)
@@ -695,7 +778,11 @@ int main(void)
 		cmocka_unit_test_setup(test_clocks, reset),
 		cmocka_unit_test_setup(test_discard_needs_proof, reset),
 		cmocka_unit_test_setup(test_move_of_placeholder, reset),
-		cmocka_unit_test_setup(test_later_move_is_kept, reset),
+		cmocka_unit_test_setup(test_failed_move_is_withdrawn, reset),
+		cmocka_unit_test_setup(test_move_during_cleanup_is_kept, reset),
+		cmocka_unit_test_setup(test_move_before_cleanup_is_kept, reset),
+		cmocka_unit_test_setup(test_two_commands_withdraw_a_move, reset),
+		cmocka_unit_test_setup(test_invalid_node_of_pin, reset),
 		cmocka_unit_test_setup(test_supervisor_retries, reset),
 		cmocka_unit_test_setup(test_supervisor_finishes_the_migration, reset),
 		cmocka_unit_test_setup(test_supervisor_repeats_the_recovery, reset),
