@@ -53,8 +53,16 @@ is "none: no low limit is left behind" "$(on "$at" 'virsh -q migrate-getmaxdownt
 check_memory_kept "none: the guest keeps running" r1
 
 # --- killed after the pause
-inject "$at" ferry-vm precopy-paused
-migrate_directly pause
+# The cancellation waits for a moment that is safe for QEMU. On a busy node, the rest of the memory
+# would have arrived by then, so the transfer is slowed before the worker is killed.
+inject "$at" ferry-vm precopy-paused stop
+since=$(now_ms)
+migrate_directly pause &
+hand=$!
+ok "pause, worker killed: the worker dies after the pause" on -t 150 "$at" \
+	'until worker=$(pgrep -r T -x ferry-vm); do sleep 0.1; done
+	virsh -q migrate-setspeed vm2 1 && kill -KILL $worker'
+wait "$hand"
 ok "pause, worker killed: the agent reports where the guest is" matches "$(cat "$answer")" \
 	'vm2: the migration worker died; the guest continues on the source'
 is "pause, worker killed: no low limit is left behind" \
