@@ -17,6 +17,8 @@ build_initramfs() {
 			dpkg -x ./*.deb . && cp usr/sbin/pacemaker-remoted "$root/sbin") &&
 		cp "$(command -v busybox)" "$root/bin" || return 1
 	ldd "$root/sbin/pacemaker-remoted" | grep -oE '/[^ ]+' | xargs cp -L --parents -t "$root"
+	# A library outside the default directories, as that of a newer GCC, is found only by this.
+	cp /etc/ld.so.cache "$root/etc"
 	cp "$FERRY_LAB_DIR/etc/authkey" "$root/etc/pacemaker/authkey"
 	grep -E '^(root|hacluster):' /etc/passwd >"$root/etc/passwd"
 	grep -E '^(root|haclient):' /etc/group >"$root/etc/group"
