@@ -27,7 +27,8 @@ scenario() {
 	continue_helper "$source" ferry-vm
 	if [ "$3" = data ]; then
 		wait_until "the ban" 60 no ban_exempts node3 $RES ""
-		ok "$what: the loser detaches its disk" \
+		# Only then does a QEMU on the loser have the disk open, which prevents a demotion.
+		[ "$1" != checked ] || ok "$what: the loser detaches its disk" \
 			wait_until "the detach" 60 traced "$fault_time" "detached.*$RES"
 	else
 		wait_fenced "$cut"
