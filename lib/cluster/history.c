@@ -72,9 +72,17 @@
 		   "[not(lrm_rsc_op" IS_MIGRATION HAS_NOT_FAILED ")]" \
 		   "[not(lrm_rsc_op[@last-rc-change>%lld]" IS_BEFORE_STOP ")]"
 
-#define UNSTOPPED_SOURCE_XPATH \
-	RESOURCE_XPATH "/lrm_rsc_op[@operation='migrate_to']" \
-		       "[not(../lrm_rsc_op[@operation='stop'][@rc-code='0']/@call-id>@call-id)]"
+/* The following are relative to an <lrm_resource>. */
+#define PENDING_STOP "lrm_rsc_op[@operation='stop'][@call-id=-1]"
+/* A migrate_to that has no later stop which meets the CONDITION. */
+#define DEPARTURE_WITHOUT_STOP(condition) \
+	"lrm_rsc_op[@operation='migrate_to']" \
+	"[not(../lrm_rsc_op[@operation='stop']" condition "/@call-id>@call-id)]"
+
+#define UNFINISHED_STOP_XPATH \
+	RESOURCE_XPATH "[" PENDING_STOP " or " DEPARTURE_WITHOUT_STOP("[@rc-code='0']") "]"
+#define UNSTARTED_STOP_XPATH \
+	RESOURCE_XPATH "[not(" PENDING_STOP ")]/" DEPARTURE_WITHOUT_STOP("") "[@rc-code='0']"
 
 #define EXPECTED_CODE \
 	"substring-before(substring-after(substring-after(@transition-key,':'),':'),':')"
@@ -270,9 +278,22 @@ bool history_seems_active_twice(const xmlNode *cib, const char *instance, const 
 
 bool history_awaits_stop(const xmlNode *cib, const char *instance, const char *node)
 {
-	g_autofree char *xpath = g_strdup_printf(UNSTOPPED_SOURCE_XPATH, node, instance);
+	g_autofree char *xpath = g_strdup_printf(UNFINISHED_STOP_XPATH, node, instance);
 
 	return !name_valid(instance) || !name_valid(node) || xml_xpath_node(cib, xpath);
+}
+
+int history_skip_stop(const xmlNode *cib, const char *instance, const char *node,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *xpath = g_strdup_printf(UNSTARTED_STOP_XPATH, node, instance);
+
+	if (!name_valid(instance) || !name_valid(node))
+		return error_fail(err, EINVAL, "invalid resource or node name");
+	if (!xml_xpath_node(cib, xpath))
+		return 0;
+	trace_event("stop-skipped", "%s on %s", instance, node);
+	return cluster_refresh_on(instance, node, deadline, err);
 }
 
 /* Delete an earlier failed migrate_from in HISTORY, the guest's <lrm_resource> on TARGET. */

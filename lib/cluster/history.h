@@ -105,6 +105,19 @@ bool history_seems_active_twice(const xmlNode *cib, const char *instance, const 
 bool history_awaits_stop(const xmlNode *cib, const char *instance, const char *node);
 
 /*
+ * If CIB shows that this stop has not even begun, have NODE probed instead. An action cannot wait
+ * for such a stop: while a node has a high load, a small cluster runs one action at a time. The
+ * refresh aborts the transition, so that the stop is skipped, and makes history_awaits_stop()
+ * false. If the stop has begun meanwhile, that happens only after its end. One that the DC sends
+ * just before the abort is recorded as pending, so leave time for that before the CIB is read
+ * again. A failed stop is left for Pacemaker to recover. Returns 0 or -errno.
+ *
+ * Sources: throttle_get_total_job_limit() and delete_resource() in Pacemaker's controller.
+ */
+int history_skip_stop(const xmlNode *cib, const char *instance, const char *node,
+		      struct ferry_deadline deadline, struct ferry_error *err);
+
+/*
  * Before every migration: set HISTORY_LEAVING, and delete an earlier failed migrate_from on
  * TARGET. After an aborted transition, Pacemaker would take that for the end of this migration.
  *

@@ -330,13 +330,19 @@ static int prepare_definition(void *arg, void *reply, struct ferry_error *err)
 
 /*
  * Once a probe has found a guest that a migration has brought, Pacemaker runs neither its start nor
- * migrate_from. So leave the state for its resume and its monitors that those would have left.
+ * migrate_from. So leave the state for its resume and its monitors that those would have left. The
+ * guest may have returned before this node's stop, and so to the records of its earlier stay.
  */
 static void record_unannounced_arrival(struct vm_ctx *vm, const struct domstatus *status)
 {
 	const enum run_meta_state arrived = vm->opts->gate ? RUN_META_HELD : RUN_META_RUNNING;
 
-	if (!vm->opts->probe || status->meta.state != arrived || vm_identity_recorded(vm->opts))
+	if (!vm->opts->probe || vm_identity_proved(vm->opts))
+		return;
+	/* An adopted guest has no run metadata, but may have migrated too. */
+	if (!vm->opts->gate)
+		call_or_warn(migration_delete_record, vm->domain);
+	if (status->meta.state != arrived)
 		return;
 	vm_write_resume_policy(vm);
 	call_or_warn(vm_scripts_begin, vm, false);

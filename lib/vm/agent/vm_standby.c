@@ -161,7 +161,7 @@ static void recheck_ban(const struct vm_opts *opts)
 {
 	const struct drbd_agent_opts disk = { .resource = opts->gate };
 
-	if (opts->gate && !fence_file_is_recent(opts->gate, FENCE_FILE_BANNED, RECHECK_BAN_S) &&
+	if (!fence_file_is_recent(opts->gate, FENCE_FILE_BANNED, RECHECK_BAN_S) &&
 	    !fence_file_is_locked(opts->gate, FENCE_FILE_ACTIVE))
 		call_or_warn(drbd_agent_run_fence, &disk, "reconcile", opts->deadline);
 }
@@ -189,14 +189,17 @@ static int await_target(const struct vm_opts *opts, const char *node, xmlDoc **r
 		if (target == STANDBY_NO_TARGET)
 			return error_fail(err, EHOSTDOWN, "%s is leaving too, or has lost its disk",
 					  node);
-		if (target == STANDBY_TARGET_BEHIND) {
-			recheck_ban(opts);
-		} else {
+		if (target == STANDBY_TARGET_READY) {
 			const int r = supervisor_take_turn(err);
 
 			if (r != -EWOULDBLOCK)
 				return r;
 			error_clear(err);
+		} else if (opts->gate) {
+			recheck_ban(opts);
+		} else {
+			call_or_warn(history_skip_stop, xmlDocGetRootElement(*ret_cib),
+				     opts->instance, node, deadline_half(deadline));
 		}
 	} while (deadline_retry(deadline, POLL_MS));
 	if (target == STANDBY_TARGET_READY)

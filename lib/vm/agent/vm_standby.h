@@ -9,8 +9,8 @@
  * the disk there, as with handoff=ordered.
  *
  * A guest without a gate meets such a stop if it must move on while its last migration is dangling
- * (lib/cluster/history.h). Unless its stop_mode keeps the memory anyway, that stop waits for the
- * one on the earlier source, and then migrates the guest too.
+ * (lib/cluster/history.h). Unless its stop_mode keeps the memory anyway, that stop migrates the
+ * guest too, as soon as the stop on the earlier source has ended or can no longer begin.
  *
  * A checkpoint would be worse. The guest would be gone before the target had shown that it can run
  * it, and a node that shuts down does not wait until a checkpoint has been fetched.

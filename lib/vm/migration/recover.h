@@ -44,8 +44,8 @@ int migration_advance(struct migration_record *record, enum migration_event even
 		      struct ferry_error *err);
 
 /*
- * Delete the record when the guest is stopped or started again. Call migration_recover() first: a
- * record that may still lead to a handoff token is kept.
+ * Delete the record when the guest is stopped, started again or back. Call migration_recover()
+ * first: a record that may still lead to a handoff token is kept.
  */
 int migration_delete_record(const char *domain, struct ferry_error *err);
 

@@ -154,7 +154,9 @@ shut_down_target() {
 	on "$to" 'pkill -TERM -x pacemakerd'
 	wait_until "the request" 60 admin "cibadmin -Q -A \"//nvpair[@name='shutdown'][@value>0]\""
 }
-for cause in ban_target shut_down_target; do
+# One action at a time, as under a high load: neither of the two stops can wait for the other.
+ban_and_throttle() { ban_target && admin 'crm_attribute -n batch-limit -v 1'; }
+for cause in ban_target ban_and_throttle shut_down_target; do
 	prepare_migration 1000
 	inject "$to" ferry-vm arrived stop
 	on node3 "crm resource migrate vm3 $to" >/dev/null 2>&1
@@ -169,7 +171,11 @@ for cause in ban_target shut_down_target; do
 	ok "it runs there" witness_ticks vm3 5
 	ok "it has kept its memory: $(witness_since vm3 "$since")" witness_since vm3 "$since"
 	none "nothing has failed" failures
+	[ "$cause" != ban_and_throttle ] || ok "the stop on $at was skipped" \
+		traced "$since" "$to ferry-vm stop stop-skipped"
+	ok "no record of its departure is left" on "$at" 'test ! -e /var/lib/ferry/move/vm3'
 	admin 'crm_resource --clear -r vm3 -Q'
+	admin 'crm_attribute -n batch-limit -D' >/dev/null
 done
 ok "the shutdown ends" wait_until "Pacemaker to exit" 300 no on "$to" 'pgrep -x pacemakerd'
 rejoin "$to"

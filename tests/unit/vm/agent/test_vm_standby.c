@@ -37,6 +37,7 @@
 struct cluster {
 	const char *own, *own_transient, *peer, *peer_transient; /* node attributes */
 	const char *allow_migrate, *remote_node, *peer_state, *peer_operation, *constraints;
+	const char *peer_history; /* of the guest */
 };
 
 static const struct cluster ready = { 0 }, syncing = { .peer_transient = "" },
@@ -45,7 +46,7 @@ static const struct cluster ready = { 0 }, syncing = { .peer_transient = "" },
 
 /* The CIB after each query in turn, of which the last one stays. */
 static const struct cluster *const *future;
-static bool pinned;
+static bool pinned, ungated;
 static unsigned int others_turns;
 static int migration_ms; /* the time that the migration was given */
 static enum vm_stop_mode stop_mode;
@@ -80,12 +81,13 @@ static xmlDoc *make_cib(const struct cluster *c)
 		"<node_state uname='node2' %s><transient_attributes>%s</transient_attributes>"
 		"<lrm><lrm_resources><lrm_resource id='disk'>"
 		"<lrm_rsc_op id='disk_last_0' operation='%s' op-status='0' rc-code='0'/>"
-		"</lrm_resource></lrm_resources></lrm></node_state></status></cib>",
+		"</lrm_resource><lrm_resource id='vm1'>%s</lrm_resource>"
+		"</lrm_resources></lrm></node_state></status></cib>",
 		value_or(c->own, STANDBY), value_or(c->peer, ""), ATTRIBUTE("drbd_resource", "r0"),
 		value_or(c->allow_migrate, "true"), value_or(c->remote_node, ""),
 		value_or(c->constraints, ""), MEMBER, value_or(c->own_transient, ""), MEMBER,
 		value_or(c->peer_state, MEMBER), value_or(c->peer_transient, SCORE),
-		value_or(c->peer_operation, "start"));
+		value_or(c->peer_operation, "start"), value_or(c->peer_history, ""));
 
 	return parse(xml);
 }
@@ -135,29 +137,6 @@ static void test_replica_must_be_promotable(void **state)
 	assert_target(TARGET_BEHIND, .peer_transient = "");
 	assert_target(TARGET_BEHIND, .constraints = BAN(EXEMPT("node1")));
 	assert_target(TARGET_READY, .constraints = BAN(EXEMPT("node1") EXEMPT("node2")));
-}
-
-/* A guest without a gate has migrated from node2, whose last stop has this call-id and result. */
-static enum standby_target get_earlier_source(const char *call, const char *code)
-{
-	const struct vm_opts opts = { .node = "node1", .instance = "vm1" };
-	xml_autodoc xmlDoc *doc = make_cib(&online);
-	xmlNode *cib = xmlDocGetRootElement(doc);
-	xmlNode *history =
-		xml_add(xml_xpath_node(cib, "//lrm_resources"), "lrm_resource", "id", "vm1", NULL);
-
-	xml_add(history, "lrm_rsc_op", "operation", "migrate_to", "call-id", "20", NULL);
-	xml_add(history, "lrm_rsc_op", "operation", "stop", "call-id", call, "rc-code", code, NULL);
-	assert_int_equal(vm_standby_get_target(cib, &opts, "node1"), STANDBY_NO_TARGET);
-	return vm_standby_get_target(cib, &opts, "node2");
-}
-
-static void test_earlier_source_must_have_stopped(void **state)
-{
-	assert_int_equal(get_earlier_source("21", "0"), STANDBY_TARGET_READY);
-	assert_int_equal(get_earlier_source("10", "0"), STANDBY_TARGET_BEHIND);
-	assert_int_equal(get_earlier_source("-1", "193"), STANDBY_TARGET_BEHIND);
-	assert_int_equal(get_earlier_source("21", "1"), STANDBY_TARGET_BEHIND);
 }
 
 static void record_call(const char *name)
@@ -233,6 +212,7 @@ static const char *stop_with(const struct cluster *const *cibs, int64_t timeout_
 	xml_autodoc xmlDoc *cib = make_cib(cibs[0]);
 	struct vm_opts opts = guest;
 
+	opts.gate = ungated ? NULL : guest.gate;
 	opts.early_handoff = true;
 	opts.stop_mode = stop_mode;
 	opts.deadline = deadline_in(timeout_ms);
@@ -254,6 +234,27 @@ static void test_waits_for_the_replica(void **state)
 	assert_string_equal(STOP(&banned, &online), "wait ended");
 	assert_string_equal(STOP(&leaving), "");
 	assert_null(strstr(stop_with(CIBS(&banned), 300), "migrate"));
+}
+
+/* The guest has come from node2, whose stop has this call-id and result. */
+#define DEPARTED(call, code) \
+	{ .peer_history = "<lrm_rsc_op operation='migrate_to' call-id='20' rc-code='0' " \
+			  "migrate_target='node1'/>" LAST_STOP(call, code) }
+#define LAST_STOP(call, code) "<lrm_rsc_op operation='stop' call-id='" call "' rc-code='" code "'/>"
+
+static void test_stop_on_the_earlier_source(void **state)
+{
+	static const struct cluster due = DEPARTED("10", "0"), pending = DEPARTED("-1", "193"),
+				    ended = DEPARTED("21", "0"), failed = DEPARTED("21", "1"),
+				    overtook = { .peer_history = LAST_STOP("-1", "193") };
+
+	ungated = true;
+	assert_string_equal(STOP(&ended), "migrate");
+	assert_string_equal(STOP(&pending, &pending, &ended), "wait migrate");
+	assert_string_equal(STOP(&due, &ready), "refresh wait migrate");
+	assert_string_equal(STOP(&due, &overtook, &leaving), "refresh wait");
+	assert_string_equal(STOP(&failed, &leaving), "wait");
+	ungated = false;
 }
 
 static void test_guests_take_turns(void **state)
@@ -300,8 +301,8 @@ int main(void)
 		cmocka_unit_test(test_guest_must_allow_migration),
 		cmocka_unit_test(test_another_replica_must_stay),
 		cmocka_unit_test(test_replica_must_be_promotable),
-		cmocka_unit_test(test_earlier_source_must_have_stopped),
 		cmocka_unit_test(test_waits_for_the_replica),
+		cmocka_unit_test(test_stop_on_the_earlier_source),
 		cmocka_unit_test(test_guests_take_turns),
 		cmocka_unit_test(test_pinned_guest_is_stopped_at_once),
 		cmocka_unit_test(test_time_is_left_for_stop_mode),
