@@ -167,7 +167,12 @@ int move_keep_on(struct move *move, const char *node, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	return pacemaker_remove(xpath, move->opts->deadline, err);
+	xml_for_each_match (constraint, xmlDocGetRootElement(move->view.cib), xpath) {
+		r = scheduler_delete_move(constraint, move->opts->deadline, err);
+		if (r < 0)
+			return r;
+	}
+	return 0;
 }
 
 void move_predict_node(const struct move *move, const char *source, char ret_node[NAME_SIZE])

@@ -57,8 +57,9 @@ bool move_announce(const struct move *move, const char *fmt, ...) G_GNUC_PRINTF(
 int move_pin(struct move *move, const char *from, const char *to, struct ferry_error *err);
 
 /*
- * Pin the guest to NODE, and delete the constraints of other moves away from NODE. Returns -ESTALE,
- * and changes nothing, if a move to another node has been ordered since move_load().
+ * Pin the guest to NODE, and delete the constraints of other moves away from NODE, as far as
+ * move_load() has seen them. Returns -ESTALE, and changes nothing, if the pin has been changed to
+ * another node since.
  */
 int move_keep_on(struct move *move, const char *node, struct ferry_error *err);
 

@@ -13,9 +13,9 @@
 
 /* The pin of a move with a lifetime names its node in a rule. */
 #define PIN_NODE_XPATH "@node | rule/expression[@attribute='#uname']/@value"
-/* A format for the pin of a resource, provided that it names one of two nodes. */
+/* A format for the constraint with some ID, provided that it names one of two nodes. */
 #define PIN_XPATH \
-	"/cib/configuration/constraints/rsc_location[@id='" PIN_PREFIX "%s']" \
+	"/cib/configuration/constraints/rsc_location[@id='%s']" \
 	"[string(" PIN_NODE_XPATH ")='%s' or string(" PIN_NODE_XPATH ")='%s']"
 #define TRANSITIONS_MAX 3 /* with a placeholder, the promotion may get one of its own */
 
@@ -31,38 +31,69 @@ static xmlNode *find_pin(xmlDoc *cib, const struct managed_guest *guest)
 	return (xmlNode *)cib_child(get_constraints(cib), "rsc_location", "id", id);
 }
 
-static void add_pin(xmlNode *parent, const struct managed_guest *guest, const char *node)
+/* The result belongs to no document. */
+static xmlNode *make_pin(const struct managed_guest *guest, const char *node)
 {
 	g_autofree char *id = g_strconcat(PIN_PREFIX, guest->placed, NULL);
+	xmlNode *pin = xmlNewNode(NULL, BAD_CAST "rsc_location");
 
-	xml_add(parent, "rsc_location", "id", id, "rsc", guest->placed, "role", "Started", "node",
-		node, "score", "INFINITY", NULL);
+	xml_set(pin, "id", id);
+	xml_set(pin, "rsc", guest->placed);
+	xml_set(pin, "role", "Started");
+	xml_set(pin, "node", node);
+	xml_set(pin, "score", "INFINITY");
+	return pin;
 }
 
 void scheduler_set_pin(xmlDoc *cib, const struct managed_guest *guest, const char *node)
 {
 	xml_remove(find_pin(cib, guest));
 	if (node)
-		add_pin(get_constraints(cib), guest, node);
+		xmlAddChild(get_constraints(cib), make_pin(guest, node));
+}
+
+/* Returns the node that CONSTRAINT names, or "". CONSTRAINT may be NULL. */
+static const char *get_node(const xmlNode *constraint)
+{
+	const xmlNode *node = xml_xpath_node(constraint, PIN_NODE_XPATH);
+
+	return node ? cib_attr(node->parent, (const char *)node->name) : "";
 }
 
 const char *scheduler_get_pin(const struct view *view, const struct managed_guest *guest)
 {
-	const xmlNode *node = xml_xpath_node(find_pin(view->cib, guest), PIN_NODE_XPATH);
+	return get_node(find_pin(view->cib, guest));
+}
 
-	return node ? cib_attr(node->parent, (const char *)node->name) : "";
+/* NODE may be "". It is named by the constraint with this ID, which a move of RSC has left. */
+static int check_node(const char *node, const char *id, const char *rsc, struct ferry_error *err)
+{
+	if (!node[0] || name_valid(node))
+		return 0;
+	return error_fail(err, EINVAL,
+			  for_shell("the constraint %s: invalid node name '%.60s'; run: "
+				    "crm resource clear %s"),
+			  id, node, rsc);
+}
+
+int scheduler_delete_move(const xmlNode *constraint, struct ferry_deadline deadline,
+			  struct ferry_error *err)
+{
+	const char *id = cib_id(constraint), *node = get_node(constraint);
+	g_autofree char *xpath = g_strdup_printf(PIN_XPATH, id, node, node);
+	const int r = check_node(node, id, cib_attr(constraint, "rsc"), err);
+
+	return r < 0 ? r : pacemaker_remove(xpath, deadline, err);
 }
 
 /* Store a pin to NODE in place of the match of XPATH, or as a new one if there is no pin. */
 static int store_pin(const struct managed_guest *guest, const char *node, const char *xpath,
 		     bool exists, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	xml_autodoc xmlDoc *doc = xmlNewDoc(NULL);
+	xml_autodoc xmlDoc *doc = xml_new_doc(make_pin(guest, node));
 	g_autofree char *xml = NULL;
-	int r;
+	int r = xml_print(doc, &xml, err);
 
-	add_pin((xmlNode *)doc, guest, node);
-	r = xml_print(doc, &xml, err);
 	if (r < 0)
 		return r;
 	/* EXISTS is only what the caller saw last, so the other request follows if one fails. */
@@ -83,16 +114,15 @@ int scheduler_pin(const struct managed_guest *guest, const char *from, const cha
 		  struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const char *const nodes[] = { from, to ? to : from };
-	g_autofree char *xpath = NULL;
+	g_autofree char *id = g_strconcat(PIN_PREFIX, guest->placed, NULL), *xpath = NULL;
 
-	for (size_t i = 0; i < G_N_ELEMENTS(nodes); i++)
-		if (nodes[i][0] && !name_valid(nodes[i]))
-			return error_fail(err, EINVAL,
-					  for_shell("the constraint " PIN_PREFIX
-						    "%s: invalid node name '%.60s'; run: "
-						    "crm resource clear %s"),
-					  guest->placed, nodes[i], guest->placed);
-	xpath = g_strdup_printf(PIN_XPATH, guest->placed, nodes[0], nodes[1]);
+	for (size_t i = 0; i < G_N_ELEMENTS(nodes); i++) {
+		const int r = check_node(nodes[i], id, guest->placed, err);
+
+		if (r < 0)
+			return r;
+	}
+	xpath = g_strdup_printf(PIN_XPATH, id, nodes[0], nodes[1]);
 	if (!to)
 		return pacemaker_remove(xpath, deadline, err);
 	return store_pin(guest, to, xpath, from[0] != '\0', deadline, err);

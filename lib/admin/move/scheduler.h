@@ -25,6 +25,13 @@ const char *scheduler_get_pin(const struct view *view, const struct managed_gues
 int scheduler_pin(const struct managed_guest *guest, const char *from, const char *to,
 		  struct ferry_deadline deadline, struct ferry_error *err);
 
+/*
+ * In the live cluster, delete the CONSTRAINT of a move or a ban, unless a later move has made it
+ * name another node. CONSTRAINT is from a view, and the caller has validated its ID.
+ */
+int scheduler_delete_move(const xmlNode *constraint, struct ferry_deadline deadline,
+			  struct ferry_error *err);
+
 struct prediction {
 	bool leaves; /* the guest is migrated, stopped or demoted */
 	bool migrates;

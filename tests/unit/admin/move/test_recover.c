@@ -17,6 +17,7 @@
 #include "lib/admin/move/move_priv.h"
 #include "lib/admin/move/scheduler.h"
 #include "lib/admin/preflight/agent.h"
+#include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
@@ -72,7 +73,7 @@ static struct cluster {
 	bool degraded; /* crm_mon lists such a monitor of the guest */
 	bool pruned; /* the history of its last migration */
 	int pin_error;
-	/* Another command's pin, which arrives once at that moment; or NULL. */
+	/* Another command's constraint, which arrives once at that moment; or NULL. */
 	const char *move_at_refresh, *move_before_write;
 	xmlDoc *cib; /* replaces the one above, unless it is NULL */
 	unsigned int rounds; /* of the supervisor */
@@ -96,13 +97,17 @@ WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_dea
 	return xml_read_doc(xml, strlen(xml), strlen(xml) + 1, "cib", ret_doc, err);
 }
 
-/* Store *PIN, unless it is NULL, as crm resource move does. */
-static void order_move(const char **pin)
+/* Store *CONSTRAINT, unless it is NULL, as crm resource move and ban do. */
+static void order_move(const char **constraint)
 {
-	if (!*pin)
+	xml_autodoc xmlDoc *doc = *constraint ? parse_xml(*constraint) : NULL;
+	g_autofree char *xpath = NULL;
+
+	if (!doc)
 		return;
-	xml_remove_all(xmlDocGetRootElement(cluster.cib), "//*[@id='cli-prefer-vm1']");
-	add_xml(cluster.cib, "//constraints", take_ptr(*pin));
+	xpath = g_strdup_printf("//*[@id='%s']", cib_id(xmlDocGetRootElement(doc)));
+	xml_remove_all(xmlDocGetRootElement(cluster.cib), xpath);
+	add_xml(cluster.cib, "//constraints", take_ptr(*constraint));
 }
 
 WRAP(int, pacemaker_create, const char *section, const char *xml, struct ferry_deadline deadline,
@@ -521,21 +526,29 @@ static void test_discard_needs_proof(void **state)
 	assert_int_equal(move_recover(&opts, &result, NULL), -EEXIST);
 }
 
-/* ferry status names the constraint ID, and the recovery of a failed migration removes it. */
-static void expect_placeholder_released(const char *id)
+/* Give the cluster a CIB in which the guest has a placeholder. The caller frees the result. */
+static xmlDoc *use_placeholder(void)
 {
 	g_autofree char *xml = g_strdup_printf(cib, "");
-	g_autofree char *warning =
-		g_strdup_printf("a move has left the constraint %s; run: crm resource clear at-vm1",
-				id);
-	xml_autodoc xmlDoc *doc = parse_xml(xml);
+	xmlDoc *doc = parse_xml(xml);
 
-	cluster.cib = doc;
 	set_attribute(doc, "//rsc_colocation", "with-rsc-role", "Promoted");
 	set_attribute(doc, "//rsc_colocation", "influence", "false");
 	add_xml(doc, "//resources", "<primitive id='at-vm1'/>");
 	add_xml(doc, "//constraints",
 		"<rsc_colocation rsc='vm1' with-rsc='at-vm1' score='100000'/>");
+	cluster.cib = doc;
+	return doc;
+}
+
+/* ferry status names the constraint ID, and the recovery of a failed migration removes it. */
+static void expect_placeholder_released(const char *id)
+{
+	g_autofree char *warning =
+		g_strdup_printf("a move has left the constraint %s; run: crm resource clear at-vm1",
+				id);
+	xml_autodoc xmlDoc *doc = use_placeholder();
+
 	add_xml(doc, "//constraints", "<rsc_location rsc='at-vm1'/>");
 	set_attribute(doc, "//rsc_location", "id", id);
 	add_xml(doc, "//constraints", "<rsc_location id='own' rsc='at-vm1'/>");
@@ -551,6 +564,19 @@ static void test_move_of_placeholder(void **state)
 {
 	expect_placeholder_released("cli-prefer-at-vm1");
 	expect_placeholder_released("cli-ban-at-vm1-on-node1");
+}
+
+#define PLACEHOLDER_PIN(node) "<rsc_location id='cli-prefer-at-vm1' rsc='at-vm1' node='" node "'/>"
+
+static void test_later_move_of_placeholder_is_kept(void **state)
+{
+	xml_autodoc xmlDoc *doc = use_placeholder();
+
+	add_xml(doc, "//constraints", PLACEHOLDER_PIN("node2"));
+	cluster.move_before_write = PLACEHOLDER_PIN("node3");
+	cluster.blocked = true;
+	assert_int_equal(recover(), 0);
+	select_node(doc, "//rsc_location[@node='node3']");
 }
 
 static void expect_supervisor(const char *guest, int result, unsigned int rounds)
@@ -608,6 +634,16 @@ static void test_move_before_cleanup_is_kept(void **state)
 	cluster.move_before_write = PIN("node3");
 	assert_string_equal(recover_with_pin(PIN("node2"), 0), "node3");
 	assert_false(cluster.blocked);
+}
+
+static void test_only_a_later_ban_is_kept(void **state)
+{
+	static const char ban[] =
+		"<rsc_location id='cli-ban-vm1-on-node1' rsc='vm1' node='node1'/>";
+
+	assert_string_equal(recover_with_pin(ban, 0), "");
+	cluster.move_before_write = ban;
+	assert_string_equal(recover_with_pin(PIN("node2"), 0), "node1");
 }
 
 /* As ferry cancel and the supervisor do. */
@@ -778,9 +814,11 @@ int main(void)
 		cmocka_unit_test_setup(test_clocks, reset),
 		cmocka_unit_test_setup(test_discard_needs_proof, reset),
 		cmocka_unit_test_setup(test_move_of_placeholder, reset),
+		cmocka_unit_test_setup(test_later_move_of_placeholder_is_kept, reset),
 		cmocka_unit_test_setup(test_failed_move_is_withdrawn, reset),
 		cmocka_unit_test_setup(test_move_during_cleanup_is_kept, reset),
 		cmocka_unit_test_setup(test_move_before_cleanup_is_kept, reset),
+		cmocka_unit_test_setup(test_only_a_later_ban_is_kept, reset),
 		cmocka_unit_test_setup(test_two_commands_withdraw_a_move, reset),
 		cmocka_unit_test_setup(test_invalid_node_of_pin, reset),
 		cmocka_unit_test_setup(test_supervisor_retries, reset),
