@@ -355,7 +355,7 @@ tests_unit_admin_move_test_recover_LDFLAGS = $(call wrap, \
 	pacemaker_query pacemaker_local_node run_with_stdio node_call_all pacemaker_is_idle \
 	resources_refresh resources_await_idle history_prune deadline_sleep supervisor_lock \
 	migration_file_read scheduler_predict agent_run pacemaker_create pacemaker_replace \
-	pacemaker_remove vm_identity_missing)
+	pacemaker_remove pacemaker_set_node_attribute vm_identity_missing)
 
 UNIT_TESTS += \
 	tests/unit/admin/job/test_job \

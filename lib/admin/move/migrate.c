@@ -200,6 +200,10 @@ static int report_failure(struct move *move, const char *source, const char *tar
 
 	if (strstr(reason, MIGRATION_CANCELLED)) /* by another command, which cleans up */
 		return error_fail(err, ECANCELED, "%s: " MIGRATION_CANCELLED, id);
+	if (move_is_active(move) && !move->state.failed && !move_is_on(move, source) &&
+	    !move_is_on(move, target))
+		return error_fail(err, EIO, "%s has gone to %s instead of %s; see ferry log %s", id,
+				  move->state.node, target, id);
 	if (!move_is_on(move, source) || !move_is_active(move))
 		log_warning("see ferry log %s, and then: ferry recover %s", id, id);
 	else if (recover_on_source(move, source, target, &cause) < 0)

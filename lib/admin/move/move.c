@@ -178,13 +178,17 @@ int move_keep_on(struct move *move, const char *node, struct ferry_error *err)
 void move_predict_node(const struct move *move, const char *source, char ret_node[NAME_SIZE])
 {
 	xml_autodoc xmlDoc *cib = xmlCopyDoc(move->view.cib, 1);
-	g_autofree char *moves = format_other_moves(move, source);
-	g_autofree char *xpath =
-		g_strdup_printf("%s | status//lrm_resource[@id='%s']", moves, move->guest->id);
+	g_autofree char *history =
+		g_strdup_printf("status//lrm_resource[@id='%s']", move->guest->id);
 	struct prediction prediction;
 
-	xml_remove_all(xmlDocGetRootElement(cib), xpath);
-	scheduler_set_pin(cib, move->guest, source);
+	xml_remove_all(xmlDocGetRootElement(cib), history);
+	if (source) {
+		g_autofree char *moves = format_other_moves(move, source);
+
+		xml_remove_all(xmlDocGetRootElement(cib), moves);
+		scheduler_set_pin(cib, move->guest, source);
+	}
 	scheduler_predict(cib, move->guest, move->opts->deadline, &prediction, NULL, NULL);
 	g_strlcpy(ret_node, prediction.node, NAME_SIZE);
 }

@@ -75,8 +75,9 @@ int move_call(const struct move *move, const char *node, const struct node_op *o
 	      struct ferry_error *err);
 
 /*
- * Predict the node on which Pacemaker would start the guest after move_keep_on() for SOURCE and a
- * refresh. RET_NODE is "" if there is none, or if the prediction fails.
+ * Predict the node on which Pacemaker would start the guest after a refresh, and after
+ * move_keep_on() for SOURCE unless that is NULL. RET_NODE is "" if there is no such node, or if the
+ * prediction fails.
  */
 void move_predict_node(const struct move *move, const char *source, char ret_node[NAME_SIZE]);
 

@@ -10,9 +10,15 @@
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/util/cluster_shell.h"
+#include "lib/util/xml.h"
 #include "lib/vm/guest/guest.h"
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/migration_file.h"
+
+/* A format for the failed migrate_to on a node, of a resource. */
+#define FAILED_DEPARTURE_XPATH \
+	"status/node_state[@uname='%s']//lrm_resource[@id='%s']" \
+	"/lrm_rsc_op[@operation='migrate_to'][@rc-code!='0'][@migrate_target]"
 
 /* Delete the entries of the operation history that could restart the guest (history.h). */
 static int prune_history(const struct move *move, struct ferry_error *err)
@@ -123,14 +129,39 @@ static int clean_up(struct move *move, struct ferry_error *err)
 }
 
 /*
+ * Whether the pin to WANTED belongs to a later move than the migration that has failed, and will
+ * send the guest there instead. An administrator who cancels or recovers wants the guest to stay,
+ * and one that is held must be resumed first.
+ */
+static bool is_redirected(const struct move *move, const char *wanted)
+{
+	g_autofree char *xpath =
+		g_strdup_printf(FAILED_DEPARTURE_XPATH, move->state.node, move->guest->id);
+	const xmlNode *failure;
+	char node[NAME_SIZE];
+
+	if (!move->supervising || strstr(move->state.failure, MIGRATION_CANCELLED))
+		return false;
+	if (!move_is_active(move) || !name_valid(move->state.node) || !wanted[0] ||
+	    move_is_on(move, wanted))
+		return false;
+	failure = xml_xpath_node(xmlDocGetRootElement(move->view.cib), xpath);
+	if (!failure || g_str_equal(cib_attr(failure, "migrate_target"), wanted))
+		return false;
+	move_predict_node(move, NULL, node);
+	return g_str_equal(node, wanted);
+}
+
+/*
  * Clean up the guest's failures without moving it. After a failed move, a cleanup alone would start
- * the migration again, so the guest is pinned to its node meanwhile. After any other failure, an
- * existing pin is left as it is.
+ * the migration again, so the guest is pinned to its node meanwhile. After any other failure, or if
+ * the guest has been redirected, an existing pin is left as it is.
  */
 static int settle(struct move *move, struct ferry_error *err)
 {
 	const char *node = move->state.node, *wanted = scheduler_get_pin(&move->view, move->guest);
-	const bool after_move = move->state.failure[0] || (move->state.failed && !wanted[0]);
+	const bool after_move = move->state.failure[0] ? !is_redirected(move, wanted)
+						       : move->state.failed && !wanted[0];
 	const bool pinning = after_move && node[0] && !move_is_on(move, wanted);
 	const bool releasing = pinning || (after_move && wanted[0]);
 	g_autofree char *pinned_to = g_strdup(pinning ? node : wanted);

@@ -30,6 +30,25 @@ is_on vm1 node2 || replicas_migrate node2 >/dev/null 2>&1
 ok "it migrates to node3" replicas_migrate node3
 stop_if_failed
 
+start=$(now_ms)
+on node3 'virsh -q migrate-setspeed vm1 1'
+on -t 400 node3 'ferry migrate vm1 node1' >"$FERRY_LAB_DIR/redirected" 2>&1 &
+migrating=$!
+must "redirected: it is on its way to node1" \
+	wait_until "the pre-copy" 60 traced "$start" precopy-running node3
+admin 'crm resource move vm1 node2' >/dev/null 2>&1
+ok "redirected: that migration fails" \
+	on node3 'virsh -q domjobabort vm1 && virsh -q migrate-setspeed vm1 1000'
+ok "redirected: the later move is carried out" replicas_arrives node2
+ok "redirected: with its memory" witness_since vg0 "$start"
+wait $migrating
+ok "redirected: ferry migrate says so" \
+	prints 'has gone to node2 instead of node1' cat "$FERRY_LAB_DIR/redirected"
+admin 'crm resource clear vm1' >/dev/null 2>&1
+wait_cluster_idle 120
+ok "redirected: it returns to node3" replicas_migrate node3
+stop_if_failed
+
 admin 'crm_standby -N node2 -v on'
 ok "standby: status names the node" replicas_report 'less redundant.*peer node2 is not connected'
 ok "standby: the monitor bans it" wait_until "the ban" 60 replicas_exempt "node1 node3"

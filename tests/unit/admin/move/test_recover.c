@@ -70,6 +70,9 @@ static struct cluster {
 	const char *held_uuid; /* of a domain that is held there, or NULL */
 	int held_epoch;
 	bool blocked; /* by a failed migrate_to */
+	const char *reason; /* of that failure */
+	bool supervised; /* the recovery is the supervisor's */
+	const char *next_node; /* the scheduler's choice, unless the guest is pinned to node1 */
 	bool degraded; /* crm_mon lists such a monitor of the guest */
 	bool pruned; /* the history of its last migration */
 	int pin_error;
@@ -140,6 +143,12 @@ WRAP(int, pacemaker_remove, const char *xpath, struct ferry_deadline deadline,
 	return 0;
 }
 
+WRAP(int, pacemaker_set_node_attribute, const char *node, const char *name, const char *value,
+     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	return 0;
+}
+
 WRAP(int, pacemaker_local_node, struct ferry_deadline deadline, char ret_node[NAME_SIZE],
      struct ferry_error *err)
 {
@@ -160,7 +169,8 @@ WRAP(int, run_with_stdio, const char *const argv[], const char *const extra_env[
 	if (cluster.blocked)
 		dprintf(stdio[1],
 			"<failure op_key='vm1_migrate_to_0' task='migrate_to' "
-			"node='node1' exitcode='1' exitreason='" MIGRATION_CANCELLED "'/>");
+			"node='node1' exitcode='1' exitreason='%s'/>",
+			cluster.reason);
 	if (cluster.degraded)
 		dprintf(stdio[1], "<failure op_key='vm1_monitor_10000' task='monitor' node='node1' "
 				  "exitcode='190' exitreason='a typo'/>");
@@ -296,6 +306,8 @@ WRAP(int, scheduler_predict, xmlDoc *doc, const struct managed_guest *guest,
      struct ferry_error *err)
 {
 	*ret_prediction = (struct prediction){ .node = "node1" };
+	if (!xml_xpath_node(xmlDocGetRootElement(doc), "//rsc_location[@node='node1']"))
+		strcpy(ret_prediction->node, cluster.next_node);
 	return 0;
 }
 
@@ -303,7 +315,12 @@ static struct ferry_error error;
 
 static int reset(void **state)
 {
-	cluster = (struct cluster){ .problem = "", .attributes = "", .flags = "", .obstacle = "" };
+	cluster = (struct cluster){ .problem = "",
+				    .attributes = "",
+				    .flags = "",
+				    .obstacle = "",
+				    .reason = MIGRATION_CANCELLED,
+				    .next_node = "node1" };
 	return 0;
 }
 
@@ -599,9 +616,15 @@ static const char *recover_with_pin(const char *pin, int result)
 
 	cluster.cib = doc;
 	cluster.blocked = true;
+	add_xml(doc, "//node_state[@uname='node1']",
+		"<lrm_resource id='vm1'><lrm_rsc_op operation='migrate_to' rc-code='1' "
+		"migrate_target='node2'/></lrm_resource>");
 	if (pin)
 		add_xml(doc, "//constraints", pin);
-	assert_int_equal(recover(), result);
+	if (cluster.supervised)
+		expect_supervisor("vm1", result, 1);
+	else
+		assert_int_equal(recover(), result);
 	node = xml_xpath_string(xmlDocGetRootElement(doc),
 				"//rsc_location/@node | //rsc_location//@value");
 	return g_intern_string(node ? node : "");
@@ -614,6 +637,23 @@ static void test_failed_move_is_withdrawn(void **state)
 	assert_string_equal(recover_with_pin(PIN_WITH_LIFETIME("node2"), 0), "");
 	assert_string_equal(recover_with_pin(PIN_WITH_LIFETIME("node1"), 0), "");
 	assert_string_equal(recover_with_pin("<rsc_location id='cli-prefer-vm1'/>", 0), "");
+}
+
+static void test_move_during_migration_is_kept(void **state)
+{
+	cluster.next_node = "node3";
+	cluster.reason = "no route";
+	assert_string_equal(recover_with_pin(PIN("node3"), 0), ""); /* by a command */
+	cluster.supervised = true;
+	assert_string_equal(recover_with_pin(PIN("node3"), 0), "node3");
+	cluster.reason = MIGRATION_CANCELLED;
+	assert_string_equal(recover_with_pin(PIN("node3"), 0), "");
+	cluster.reason = "no route";
+
+	/* The cleanup would repeat the migration that has failed. */
+	cluster.next_node = "node2";
+	assert_string_equal(recover_with_pin(PIN("node2"), 0), "");
+	assert_string_equal(recover_with_pin(PIN("node3"), 0), "");
 }
 
 /* An administrator's move replaces the pin of a recovery, and has the same ID. */
@@ -816,6 +856,7 @@ int main(void)
 		cmocka_unit_test_setup(test_move_of_placeholder, reset),
 		cmocka_unit_test_setup(test_later_move_of_placeholder_is_kept, reset),
 		cmocka_unit_test_setup(test_failed_move_is_withdrawn, reset),
+		cmocka_unit_test_setup(test_move_during_migration_is_kept, reset),
 		cmocka_unit_test_setup(test_move_during_cleanup_is_kept, reset),
 		cmocka_unit_test_setup(test_move_before_cleanup_is_kept, reset),
 		cmocka_unit_test_setup(test_only_a_later_ban_is_kept, reset),
