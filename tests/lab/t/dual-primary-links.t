@@ -10,9 +10,17 @@ VM=vm2 RES=r1
 two_primaries() { on "$source" "drbdadm role $RES" | grep -qx Primary/Primary; }
 settled() { dual_single_primary $VM $RES "$(locate_resource at-$VM)" && prints_nothing failures; }
 
-# scenario EVENT source|target LINK: cut that node's link while the source is stopped at EVENT
+# The incoming QEMU is blocked on the loser's disk only if it reads just after the link has failed.
+# This reader always is.
+start_reader() {
+	on "$1" "exec 3</dev/drbd1 && { setsid sh -c '
+		while drbdadm cstate $RES | grep -qx Connected; do sleep 0.1; done
+		dd if=/dev/drbd1 iflag=direct count=1' </dev/null >/dev/null 2>&1 & }"
+}
+
+# scenario EVENT source|target LINK [reader]: cut that link while the source is stopped at EVENT
 scenario() {
-	what="$3 of the $2 cut at '$1'"
+	what="$3 of the $2 cut at '$1'${4:+, with a reader}"
 	source=$(locate_resource $VM)
 	target=$(peer_of "$source") cut=$source
 	[ "$2" = source ] || cut=$target
@@ -22,13 +30,13 @@ scenario() {
 	admin "crm_resource --move -r $VM -N $target -Q" >/dev/null 2>&1
 	wait_until "the helper to stop" 120 injected "$source" ferry-vm "$1"
 	ok "$what: there are two Primaries" two_primaries
+	[ -z "${4:-}" ] || ok "$what: the reader starts" start_reader "$cut"
 
 	cut_link "$cut" "$3"
 	continue_helper "$source" ferry-vm
 	if [ "$3" = data ]; then
 		wait_until "the ban" 60 no ban_exempts node3 $RES ""
-		# Only then does a QEMU on the loser have the disk open, which prevents a demotion.
-		[ "$1" != checked ] || ok "$what: the loser detaches its disk" \
+		[ -z "${4:-}" ] || ok "$what: the loser detaches its disk" \
 			wait_until "the detach" 60 traced "$fault_time" "detached.*$RES"
 	else
 		wait_fenced "$cut"
@@ -59,6 +67,7 @@ on_each "$DATA_NODES" "sed -i '$slow' /etc/drbd.d/$RES.res && sync &&
 ok "the guest starts" dual_up $VM $RES
 wait_until "$VM to settle" 120 settled
 wait_cluster_idle 120
+scenario checked target data reader
 for event in checked stopped; do
 	scenario $event target data
 	for side in source target; do
