@@ -58,7 +58,7 @@ static struct cluster {
 	const char *failure; /* why the disk has failed on node2, as crm_mon prints it; or NULL */
 	const char *after_cleanup, *after_refresh; /* what these leave of it */
 	const char *long_reason; /* which node2 has kept of the disk's start, or NULL */
-	bool stopped, node2_silent;
+	bool stopped, held, node2_silent;
 	bool incoming; /* node2 has such a domain */
 	const char *problem; /* of DRBD */
 	size_t primary; /* the index of the node that has that role */
@@ -214,6 +214,8 @@ WRAP(void, node_call_all, struct node_result *results, size_t count, const struc
 		results[i].reply = json_read_object(text, strlen(text), NULL);
 		json_add(results[i].reply, "time",
 			 json_object_new_int64(wall_ms() + (i == 0 ? 0 : cluster.skew_ms)));
+		if (i == 0 && cluster.held)
+			json_add_string(get_guest(results[i].reply), "state", "held");
 		if (i == 1 && cluster.incoming)
 			json_add_string(get_guest(results[i].reply), "state", "incoming");
 		if (cluster.held_uuid)
@@ -231,7 +233,7 @@ WRAP(int, resources_refresh, const char *id, bool only_failures, struct ferry_de
      struct ferry_error *err)
 {
 	if (cluster.blocked && g_str_equal(id, "vm1")) {
-		cluster.blocked = false;
+		cluster.blocked = cluster.held = false;
 		order_move(&cluster.move_at_refresh);
 		return 0;
 	}
@@ -649,6 +651,8 @@ static void test_move_during_migration_is_kept(void **state)
 	cluster.reason = MIGRATION_CANCELLED;
 	assert_string_equal(recover_with_pin(PIN("node3"), 0), "");
 	cluster.reason = "no route";
+	cluster.held = true;
+	assert_string_equal(recover_with_pin(PIN("node3"), 0), "");
 
 	/* The cleanup would repeat the migration that has failed. */
 	cluster.next_node = "node2";

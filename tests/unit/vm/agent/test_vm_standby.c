@@ -157,8 +157,9 @@ WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_dea
 WRAP(int, simulate_transition, xmlDoc *cib, struct ferry_deadline deadline, xmlDoc **ret_graph,
      xmlDoc **ret_after, struct ferry_error *err)
 {
-	const bool starts = !pinned && vm_standby_get_target(xmlDocGetRootElement(cib), &guest,
-							     "node2") == STANDBY_TARGET_READY;
+	const bool starts =
+		!pinned && (ungated || vm_standby_get_target(xmlDocGetRootElement(cib), &guest,
+							     "node2") == STANDBY_TARGET_READY);
 
 	*ret_graph =
 		parse(!starts ? "<transition_graph/>"
@@ -236,9 +237,10 @@ static void test_waits_for_the_replica(void **state)
 	assert_null(strstr(stop_with(CIBS(&banned), 300), "migrate"));
 }
 
-/* The guest has come from node2, whose stop has this call-id and result. */
+/* The guest has come from node2, whose stop has this call-id and result. node1 is online. */
 #define DEPARTED(call, code) \
-	{ .peer_history = "<lrm_rsc_op operation='migrate_to' call-id='20' rc-code='0' " \
+	{ .own = "", \
+	  .peer_history = "<lrm_rsc_op operation='migrate_to' call-id='20' rc-code='0' " \
 			  "migrate_target='node1'/>" LAST_STOP(call, code) }
 #define LAST_STOP(call, code) "<lrm_rsc_op operation='stop' call-id='" call "' rc-code='" code "'/>"
 
@@ -246,12 +248,13 @@ static void test_stop_on_the_earlier_source(void **state)
 {
 	static const struct cluster due = DEPARTED("10", "0"), pending = DEPARTED("-1", "193"),
 				    ended = DEPARTED("21", "0"), failed = DEPARTED("21", "1"),
-				    overtook = { .peer_history = LAST_STOP("-1", "193") };
+				    overtook = { .own = "",
+						 .peer_history = LAST_STOP("-1", "193") };
 
 	ungated = true;
 	assert_string_equal(STOP(&ended), "migrate");
 	assert_string_equal(STOP(&pending, &pending, &ended), "wait migrate");
-	assert_string_equal(STOP(&due, &ready), "refresh wait migrate");
+	assert_string_equal(STOP(&due, &online), "refresh wait migrate");
 	assert_string_equal(STOP(&due, &overtook, &leaving), "refresh wait");
 	assert_string_equal(STOP(&failed, &leaving), "wait");
 	ungated = false;
