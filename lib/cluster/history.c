@@ -36,6 +36,9 @@
 #define IS_ARRIVAL "[@operation='migrate_from']"
 #define IS_MIGRATION "[starts-with(@operation,'migrate_')]"
 #define IS_FAILED_MIGRATION IS_MIGRATION "[@rc-code!='0']"
+#define FAILED_DEPARTURE_XPATH \
+	RESOURCE_XPATH "/lrm_rsc_op" IS_FAILED_MIGRATION \
+		       "[@operation='migrate_to'][@migrate_target]"
 #define HAS_NOT_FAILED "[not(@rc-code!='0')]"
 /* The failed ones are left to those who call supersede_failures(). */
 #define OBSOLETE_ARRIVALS_XPATH \
@@ -274,6 +277,22 @@ bool history_seems_active_twice(const xmlNode *cib, const char *instance, const 
 			return true;
 	}
 	return false;
+}
+
+const char *history_get_missed_target(const xmlNode *cib, const char *instance, const char *node)
+{
+	g_autofree char *xpath = g_strdup_printf(FAILED_DEPARTURE_XPATH, node, instance);
+
+	if (!name_valid(instance) || !name_valid(node))
+		return "";
+	return cib_attr(xml_xpath_node(cib, xpath), "migrate_target");
+}
+
+void history_erase_in(xmlNode *cib, const char *instance)
+{
+	g_autofree char *xpath = g_strdup_printf("status//lrm_resource[@id='%s']", instance);
+
+	xml_remove_all(cib, xpath);
 }
 
 bool history_awaits_stop(const xmlNode *cib, const char *instance, const char *node)

@@ -101,6 +101,12 @@ bool history_is_dangling(const xmlNode *cib, const char *instance, const char *n
  */
 bool history_seems_active_twice(const xmlNode *cib, const char *instance, const char *node);
 
+/* The target of a migrate_to that CIB shows to have failed on NODE, or "". CIB owns the string. */
+const char *history_get_missed_target(const xmlNode *cib, const char *instance, const char *node);
+
+/* Erase the resource's history in CIB, a local copy, so that a simulation places it anew. */
+void history_erase_in(xmlNode *cib, const char *instance);
+
 /* Whether CIB shows that NODE, as the source of a migration, has yet to complete its stop. */
 bool history_awaits_stop(const xmlNode *cib, const char *instance, const char *node);
 

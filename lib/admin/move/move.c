@@ -5,6 +5,7 @@
 
 #include "lib/admin/move/move_priv.h"
 #include "lib/admin/move/scheduler.h"
+#include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/util/log.h"
 #include "lib/util/xml.h"
@@ -178,11 +179,9 @@ int move_keep_on(struct move *move, const char *node, struct ferry_error *err)
 void move_predict_node(const struct move *move, const char *source, char ret_node[NAME_SIZE])
 {
 	xml_autodoc xmlDoc *cib = xmlCopyDoc(move->view.cib, 1);
-	g_autofree char *history =
-		g_strdup_printf("status//lrm_resource[@id='%s']", move->guest->id);
 	struct prediction prediction;
 
-	xml_remove_all(xmlDocGetRootElement(cib), history);
+	history_erase_in(xmlDocGetRootElement(cib), move->guest->id);
 	if (source) {
 		g_autofree char *moves = format_other_moves(move, source);
 

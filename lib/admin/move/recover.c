@@ -15,11 +15,6 @@
 #include "lib/vm/resource/identity.h"
 #include "lib/vm/resource/migration_file.h"
 
-/* A format for the failed migrate_to on a node, of a resource. */
-#define FAILED_DEPARTURE_XPATH \
-	"status/node_state[@uname='%s']//lrm_resource[@id='%s']" \
-	"/lrm_rsc_op[@operation='migrate_to'][@rc-code!='0'][@migrate_target]"
-
 /* Delete the entries of the operation history that could restart the guest (history.h). */
 static int prune_history(const struct move *move, struct ferry_error *err)
 {
@@ -135,18 +130,15 @@ static int clean_up(struct move *move, struct ferry_error *err)
  */
 static bool is_redirected(const struct move *move, const char *wanted)
 {
-	g_autofree char *xpath =
-		g_strdup_printf(FAILED_DEPARTURE_XPATH, move->state.node, move->guest->id);
-	const xmlNode *failure;
+	const char *missed = history_get_missed_target(xmlDocGetRootElement(move->view.cib),
+						       move->guest->id, move->state.node);
 	char node[NAME_SIZE];
 
 	if (!move->supervising || strstr(move->state.failure, MIGRATION_CANCELLED))
 		return false;
-	if (!move_is_active(move) || !name_valid(move->state.node) || !wanted[0] ||
-	    move_is_on(move, wanted))
+	if (!move_is_active(move) || !wanted[0] || move_is_on(move, wanted))
 		return false;
-	failure = xml_xpath_node(xmlDocGetRootElement(move->view.cib), xpath);
-	if (!failure || g_str_equal(cib_attr(failure, "migrate_target"), wanted))
+	if (!missed[0] || g_str_equal(missed, wanted))
 		return false;
 	move_predict_node(move, NULL, node);
 	return g_str_equal(node, wanted);

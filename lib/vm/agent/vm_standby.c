@@ -127,8 +127,6 @@ static void assume_caught_up(xmlNode *cib, const struct vm_opts *opts)
 static int predict_target(const struct vm_opts *opts, xmlDoc *cib, bool caught_up,
 			  char ret_node[NAME_SIZE], struct ferry_error *err)
 {
-	g_autofree char *history =
-		g_strdup_printf("status//lrm_resource[@id='%s']", opts->instance);
 	g_autofree char *start =
 		g_strdup_printf(SIMULATE_ACTIONS_XPATH "[@operation='start'][primitive/@id='%s']",
 				opts->instance);
@@ -137,7 +135,7 @@ static int predict_target(const struct vm_opts *opts, xmlDoc *cib, bool caught_u
 	const char *node;
 	int r;
 
-	xml_remove_all(root, history);
+	history_erase_in(root, opts->instance);
 	if (caught_up)
 		assume_caught_up(root, opts);
 	r = simulate_transition(copy, opts->deadline, &graph, NULL, err);
