@@ -58,7 +58,7 @@ static struct cluster {
 	const char *failure; /* why the disk has failed on node2, as crm_mon prints it; or NULL */
 	const char *after_cleanup, *after_refresh; /* what these leave of it */
 	const char *long_reason; /* which node2 has kept of the disk's start, or NULL */
-	bool stopped, held, node2_silent;
+	bool stopped, held, migrating, node2_silent;
 	bool incoming; /* node2 has such a domain */
 	const char *problem; /* of DRBD */
 	size_t primary; /* the index of the node that has that role */
@@ -163,8 +163,10 @@ WRAP(int, run_with_stdio, const char *const argv[], const char *const extra_env[
 	dprintf(stdio[1],
 		"<pacemaker-result><summary><current_dc with_quorum='true'/></summary>"
 		"<nodes><node name='node2' %s/></nodes><resources>"
-		"<resource id='vm1' managed='true' failed='%s'>%s</resource></resources><failures>",
+		"<resource id='vm1' managed='true' failed='%s' %s>%s</resource></resources>"
+		"<failures>",
 		cluster.flags, cluster.blocked ? "true" : "false",
+		cluster.migrating ? "role='Migrating'" : "",
 		cluster.stopped ? "" : "<node name='node1' cached='true'/>");
 	if (cluster.blocked)
 		dprintf(stdio[1],
@@ -632,6 +634,25 @@ static const char *recover_with_pin(const char *pin, int result)
 	return g_intern_string(node ? node : "");
 }
 
+/* A migration is cancelled by failing migrate_to, which must leave the guest running. */
+static void test_cancel_does_not_stop_the_guest(void **state)
+{
+	const struct move_opts opts = { .guest = "vm1", .deadline = deadline_in(60000) };
+	g_autofree char *xml = g_strdup_printf(cib, "");
+	xml_autodoc xmlDoc *doc = parse_xml(xml);
+	struct move_result result;
+
+	cluster.cib = doc;
+	cluster.migrating = true;
+	add_xml(doc, "//primitive[@id='vm1']",
+		"<meta_attributes><nvpair name='allow-migrate' value='true'/></meta_attributes>");
+	add_xml(doc, "//constraints", PIN("node2"));
+	set_attribute(doc, "//op", "on-fail", "restart");
+	error_clear(&error);
+	assert_int_equal(move_cancel(&opts, &result, &error), -EALREADY);
+	assert_contains(error.text, "lacks on-fail=block");
+}
+
 static void test_failed_move_is_withdrawn(void **state)
 {
 	assert_string_equal(recover_with_pin(NULL, 0), "");
@@ -859,6 +880,7 @@ int main(void)
 		cmocka_unit_test_setup(test_discard_needs_proof, reset),
 		cmocka_unit_test_setup(test_move_of_placeholder, reset),
 		cmocka_unit_test_setup(test_later_move_of_placeholder_is_kept, reset),
+		cmocka_unit_test_setup(test_cancel_does_not_stop_the_guest, reset),
 		cmocka_unit_test_setup(test_failed_move_is_withdrawn, reset),
 		cmocka_unit_test_setup(test_move_during_migration_is_kept, reset),
 		cmocka_unit_test_setup(test_move_during_cleanup_is_kept, reset),
