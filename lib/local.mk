@@ -49,6 +49,8 @@ libferry_a_SOURCES += \
 	lib/util/run.h \
 	lib/util/secret.c \
 	lib/util/secret.h \
+	lib/util/socket.c \
+	lib/util/socket.h \
 	lib/util/statefile.c \
 	lib/util/statefile.h \
 	lib/util/store_name.c \

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "lib/transfer/channel_tls.h"
+#include "lib/util/socket.h"
 
 #define DEFAULT_IDLE_TIMEOUT_MS 60000
 #define DRAIN_MS 2000
@@ -66,21 +67,16 @@ static void set_socket_options(int fd, int64_t idle_timeout_ms)
 {
 	/* Blocking calls return this often, so that check_interrupt() runs. */
 	const struct timeval poll_interval = { TLS_POLL_INTERVAL_S, 0 };
+	const int on = 1;
+
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &poll_interval, sizeof poll_interval);
+	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &poll_interval, sizeof poll_interval);
+	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 	/*
 	 * Detect a dead peer early: the sender cannot resume on a new connection while its old
 	 * session has the file locked.
 	 */
-	const int on = 1, idle = 5, interval = 5, probes = 12;
-	const unsigned int user_timeout_ms = (unsigned int)idle_timeout_ms;
-
-	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &poll_interval, sizeof poll_interval);
-	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &poll_interval, sizeof poll_interval);
-	setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
-	setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof idle);
-	setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof interval);
-	setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes);
-	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &user_timeout_ms, sizeof user_timeout_ms);
-	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+	socket_set_timeout(fd, idle_timeout_ms);
 }
 
 /*

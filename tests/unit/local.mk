@@ -32,6 +32,7 @@ UNIT_TESTS += \
 	tests/unit/util/test_proc \
 	tests/unit/util/test_ringbuf \
 	tests/unit/util/test_run \
+	tests/unit/util/test_socket \
 	tests/unit/util/test_statefile \
 	tests/unit/util/test_store_name \
 	tests/unit/util/test_trace \
