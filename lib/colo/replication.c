@@ -2,18 +2,16 @@
 /* COLO's procedures. */
 #include "lib/colo/replication.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <glib.h>
 #include <inttypes.h>
 #include <netdb.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 
 #include "lib/util/address.h"
 #include "lib/util/log.h"
-#include "lib/util/proc.h"
+#include "lib/util/socket.h"
 #include "lib/vm/virt/qemu_tls.h"
 
 /* All that replication adds to QEMU has this prefix, and is found by it to be removed. */
@@ -271,25 +269,17 @@ static bool has_replication_port(const struct colo_opts *opts, int fd, bool remo
 	       g_ascii_strtoull(port, NULL, 10) - opts->port < COLO_PORTS;
 }
 
-/*
- * Shut down QEMU's replication sockets without the monitor. A restarted supervisor cannot connect
- * to the monitor while QEMU's main loop is blocked.
- */
-static void shut_down_sockets(const struct colo_qemu *qemu)
+/* For socket_for_each(). ARG is the struct colo_qemu. */
+static void shut_down_connection(int fd, void *arg)
 {
-	g_autofree char *path = g_strdup_printf("/proc/%d/fd", qemu->pid);
-	ferry_autoclose int pidfd = proc_open(qemu->pid);
-	ferry_autoclosedir DIR *dir = opendir(path);
-	const struct dirent *entry;
+	const struct colo_qemu *qemu = arg;
+	socklen_t len = sizeof(int);
+	int listens = 0;
 
-	while (dir && (entry = readdir(dir))) {
-		ferry_autoclose int fd =
-			(int)syscall(SYS_pidfd_getfd, pidfd, atoi(entry->d_name), 0);
-
-		if (fd >= 0 && (has_replication_port(qemu->opts, fd, false) ||
-				has_replication_port(qemu->opts, fd, true)))
-			shutdown(fd, SHUT_RDWR);
-	}
+	getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &len);
+	if (!listens && (has_replication_port(qemu->opts, fd, false) ||
+			 has_replication_port(qemu->opts, fd, true)))
+		shutdown(fd, SHUT_RDWR);
 }
 
 static bool is_ours(struct json_object *instance)
@@ -317,15 +307,18 @@ static int yank_all(struct colo_qemu *qemu, struct ferry_deadline deadline)
 	return monitor_call_oob(qemu->monitor, "yank", arguments->str, deadline, NULL, NULL);
 }
 
-/* QEMU rejects the whole yank if an instance has gone since the query, so try twice. */
 void colo_qemu_yank(struct colo_qemu *qemu)
 {
 	const struct ferry_deadline deadline = begin_wait(qemu);
 
-	if (!qemu->monitor)
-		shut_down_sockets(qemu);
-	else if (yank_all(qemu, deadline) == -EIO)
+	/* QEMU rejects the whole yank if an instance has gone since the query, so try twice. */
+	if (qemu->monitor && yank_all(qemu, deadline) == -EIO)
 		yank_all(qemu, deadline);
+	/*
+	 * A yank misses the migration's connection during its TLS handshake, which blocks QEMU's
+	 * main loop. And a restarted supervisor cannot connect to the monitor of a blocked QEMU.
+	 */
+	call_or_warn(socket_for_each, qemu->pid, shut_down_connection, qemu);
 }
 
 /* Building blocks */

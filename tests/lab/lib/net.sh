@@ -47,6 +47,22 @@ heal_link() {
 	done
 }
 
+# filter_output NODE DEVICE FILTER: add a u32 filter to the node's vec1 (cluster) or vec2 (data)
+filter_output() {
+	on "$1" "tc qdisc replace dev $2 clsact && tc filter add dev $2 egress protocol ip u32 $3"
+}
+unfilter_output() { on "$1" "tc qdisc del dev $2 clsact"; }
+# Such a filter for TCP segments with the flag PSH: connections open, but no message is completed.
+# shellcheck disable=SC2034 # for the tests
+DROP_MESSAGES='match u8 8 8 at 33 action drop'
+
+MIGRATION_PORTS='49152 0xffc0' # libvirt's range, with its mask
+# throttle_migrations NODE: let it send guests' memory at 32 KB/s at most, on the cluster network
+throttle_migrations() {
+	filter_output "$1" vec1 \
+		"match ip dport $MIGRATION_PORTS action police rate 256kbit burst 100k drop"
+}
+
 # cut_between NODE NODE: drop DRBD's traffic between only these two. One such cut at a time.
 cut_between() { isolate_taps on "$@"; }
 heal_between() { isolate_taps off "$@"; }

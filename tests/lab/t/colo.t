@@ -102,7 +102,12 @@ is "the secondary is barred from promotion meanwhile" \
 cut_link node1 data
 ok "a synchronization that hangs times out" wait_phase node2 unprotected
 survives "a hanging synchronization" node2
+filter_output node1 vec2 "match ip sport 7900 0xffff $DROP_MESSAGES"
 heal_all
+ok "the next one begins its TLS handshake" wait_phase node2 copying-memory
+ok "which hangs, and times out" wait_phase node2 unprotected
+survives "a hanging handshake" node2
+unfilter_output node1 vec2
 ok "another one begins" wait_phase node2 copying-memory
 lose_power node1
 survives "the secondary loses power in a synchronization" node2
