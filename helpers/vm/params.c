@@ -457,7 +457,8 @@ const struct param vm_param_table[] = {
 		.shortdesc = "Number of migration retries",
 		.longdesc = "How often a migration is rolled back and retried after its connection "
 			    "or target has failed, within the migrate_to timeout. The guest keeps "
-			    "running, and the target is given up to a minute to recover. A "
+			    "running, and the target is given up to a minute to recover. With tcp "
+			    "and tls, a connection also fails if it accepts no data for 30 s. A "
 			    "migration that was refused or cancelled, timed out, or lost DRBD "
 			    "replication is not retried.",
 	},

@@ -18,12 +18,14 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/proc.h"
+#include "lib/util/socket.h"
 #include "lib/vm/virt/hypervisor.h"
 #include "lib/vm/virt/virt_priv.h"
 
 #define LIBVIRT_MESSAGE_MAX 320 /* bytes of libvirt's message, if a hint follows */
 #define ABORT_TIMEOUT_MS 5000
 #define BEGIN_POLL_MS 10
+#define SILENCE_MAX_MS 30000 /* as long as libvirtd waits for its peer by default */
 /* VIR_MIGRATE_PARAM_MIGRATE_DISKS_DETECT_ZEROES, and the first version of libvirt that has it */
 #define PARAM_DETECT_ZEROES "migrate_disks_detect_zeroes"
 #define DETECT_ZEROES_VERSION 10009000
@@ -46,6 +48,7 @@ struct migration_job {
 	struct ferry_error error;
 	bool watchdog_started; /* after an abort, to report a job that does not stop */
 	pthread_t watchdog;
+	struct socket_guard *guard; /* see guard_connections() */
 	const struct ferry_error *cause;
 };
 
@@ -239,6 +242,26 @@ static void watch_source(struct migration_job *job)
 	    inotify_add_watch(job->monitor_fd, status.monitor, IN_ATTRIB | IN_DONT_FOLLOW) < 0)
 		log_warning("%s: cannot watch '%s': %s; the downtime will include QEMU's exit",
 			    status.name, status.monitor, strerror(errno));
+}
+
+/*
+ * Have a timeout set on the source QEMU's connections once they exist. QEMU waits for the target
+ * with its big lock held, both in the TLS handshake and at the switchover. If the target died then,
+ * the guest would be frozen until TCP gives up, if it ever does, and no abort could reach QEMU.
+ */
+static void guard_connections(struct migration_job *job)
+{
+	const struct endpoint *endpoint = job->migration->endpoint;
+	const char *name = libvirt.virDomainGetName(job->dom->dom);
+	struct domstatus status;
+
+	/* Otherwise QEMU writes to libvirtd or to ssh, which have timeouts of their own. */
+	if (endpoint->transport != ENDPOINT_TCP && endpoint->transport != ENDPOINT_TLS)
+		return;
+	if (hypervisor_has(HYPERVISOR_MIGRATION_CONTROL) && name &&
+	    virt_status_read(name, &status) == 0)
+		call_or_warn(socket_guard_start, status.pid, endpoint->address, SILENCE_MAX_MS,
+			     &job->guard);
 }
 
 /*
@@ -505,6 +528,7 @@ static int report_failure(const struct migration_job *job, const struct ferry_er
 
 static void job_clear(struct migration_job *job)
 {
+	socket_guard_stop(job->guard);
 	cleanup_close(&job->done_fd);
 	cleanup_close(&job->status_fd);
 	cleanup_close(&job->monitor_fd);
@@ -549,6 +573,7 @@ int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
 		return error_errno(err, errno, "eventfd");
 	if (migration->gone)
 		watch_source(&job);
+	guard_connections(&job);
 
 	r = pthread_create(&thread, NULL, migrate_thread, &job);
 	if (r != 0)

@@ -83,16 +83,16 @@ expect_result "status names a node that hangs" 0 "^warning: $at does not answer"
 expect_result "... and shows the rest" 0 "^vm1 +$at +running +redundant"
 on "$at" 'pkill -CONT -x sshd'
 
-# cancel. The migration cannot end while the target's QEMU is stopped.
+# cancel. The migration cannot end while its memory only trickles.
 in_precopy() { status_is vm1 ".state == \"migrating\" and .migration_target == \"$to\""; }
 hold_migration() {
 	wait_until "the migration" 120 injected "$at" ferry-vm precopy-running &&
-		on "$to" 'pkill -STOP qemu-system' && continue_helper "$at" ferry-vm &&
+		throttle_migrations "$at" && continue_helper "$at" ferry-vm &&
 		wait_until "its progress" 120 in_precopy
 }
 continue_once_cancelled() {
 	wait_until "the request" 180 traced "$since" "precopy-cancel"
-	on "$to" 'pkill -CONT qemu-system'
+	unfilter_output "$at" vec1
 }
 param migration_bandwidth 1
 locate

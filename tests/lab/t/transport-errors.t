@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # With a bad certificate or a missing address the migration is refused, with the cause, and the
 # guest keeps running. A migration that breaks is retried as often as migration_retries allows.
+# A target that falls silent while QEMU holds its big lock does not freeze the guest for good.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin transport-errors
@@ -99,8 +100,38 @@ ok "migration_retries=1: the retry succeeds in the same action" \
 	wait_until "vm1 on $to" 240 is_on vm1 "$to"
 ok "the cluster has seen no failure" wait_until "a healthy cluster" 180 healthy
 witness_ticks r0 5
+on node3 'crm resource clear vm1' >/dev/null 2>&1
+wait_cluster_idle
+
+# --- the target falls silent
+at=$(locate_resource vm1)
+to=$(peer_of "$at")
+migrate_in_background() { migrate_directly --migration-retries 0 "$@" & }
+
+filter_output "$to" vec1 "match ip sport $MIGRATION_PORTS $DROP_MESSAGES"
+migrate_in_background --migration-transport tls
+ok "the TLS handshake hangs" wait_until "its lost reply" 60 \
+	on "$to" "ss -Htn 'sport >= 49152 and sport < 49216' | awk '\$3 > 0' | grep ESTAB"
+filter_output "$to" vec1 "match ip sport $MIGRATION_PORTS action drop"
+wait $!
+is "the migration fails" $? 1
+ok "the guest runs again on $at" witness_ticks r0 5
+unfilter_output "$to" vec1
+ok "the target's QEMU ends" wait_until "that" 120 no on "$to" 'pgrep -f "[g]uest=vm1,"'
+
+# With this downtime limit, all memory is sent in the last round, over a slow link.
+throttle_migrations "$at"
+migrate_in_background --migration-transport tcp --migration-bandwidth 1 --migration-downtime 2000000
+ok "the switchover begins" wait_until "that" 60 prints paused on "$at" 'virsh domstate vm1'
+lose_power "$to"
+wait $!
+is "that migration fails too" $? 1
+ok "the guest runs again on $at, without its target" witness_ticks r0 5
+unfilter_output "$at" vec1
+rejoin "$to"
+ok "the cluster recovers" wait_until "a healthy cluster" 180 healthy
+
 ok "the guest kept its memory throughout: $(witness_since r0 "$test_start")" \
 	witness_since r0 "$test_start"
-on node3 'crm resource clear vm1' >/dev/null 2>&1
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end
