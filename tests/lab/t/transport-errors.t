@@ -123,6 +123,8 @@ ok "the target's QEMU ends" wait_until "that" 120 no on "$to" 'pgrep -f "[g]uest
 throttle_migrations "$at"
 migrate_in_background --migration-transport tcp --migration-bandwidth 1 --migration-downtime 2000000
 ok "the switchover begins" wait_until "that" 60 prints paused on "$at" 'virsh domstate vm1'
+# A node of the lab would boot within seconds after its fencing, and reset the connection.
+filter_output "$at" vec1 "match ip dport $MIGRATION_PORTS action drop"
 lose_power "$to"
 wait $!
 is "that migration fails too" $? 1
