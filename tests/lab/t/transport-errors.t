@@ -119,17 +119,17 @@ ok "the guest runs again on $at" witness_ticks r0 5
 unfilter_output "$to" vec1
 ok "the target's QEMU ends" wait_until "that" 120 no on "$to" 'pgrep -f "[g]uest=vm1,"'
 
-# With this downtime limit, all memory is sent in the last round, over a slow link.
+# With this downtime limit, most of the memory is left for the last round, over a slow link.
 throttle_migrations "$at"
 migrate_in_background --migration-transport tcp --migration-bandwidth 1 --migration-downtime 2000000
 ok "the switchover begins" wait_until "that" 60 prints paused on "$at" 'virsh domstate vm1'
-# A node of the lab would boot within seconds after its fencing, and reset the connection.
-filter_output "$at" vec1 "match ip dport $MIGRATION_PORTS action drop"
 lose_power "$to"
+cut_link "$to" all # it boots within seconds after its fencing, and would reset the connection
 wait $!
 is "that migration fails too" $? 1
 ok "the guest runs again on $at, without its target" witness_ticks r0 5
 unfilter_output "$at" vec1
+heal_all
 rejoin "$to"
 ok "the cluster recovers" wait_until "a healthy cluster" 180 healthy
 
