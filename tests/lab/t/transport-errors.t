@@ -106,10 +106,10 @@ wait_cluster_idle
 # --- the target falls silent
 at=$(locate_resource vm1)
 to=$(peer_of "$at")
-migrate_in_background() { migrate_directly --migration-retries 0 "$@" & }
+migrate_once() { migrate_directly --migration-retries 0 "$@"; }
 
 filter_output "$to" vec1 "match ip sport $MIGRATION_PORTS $DROP_MESSAGES"
-migrate_in_background --migration-transport tls
+migrate_once --migration-transport tls &
 ok "the TLS handshake hangs" wait_until "its lost reply" 60 \
 	on "$to" "ss -Htn 'sport >= 49152 and sport < 49216' | awk '\$3 > 0' | grep ESTAB"
 filter_output "$to" vec1 "match ip sport $MIGRATION_PORTS action drop"
@@ -121,7 +121,7 @@ ok "the target's QEMU ends" wait_until "that" 120 no on "$to" 'pgrep -f "[g]uest
 
 # With this downtime limit, most of the memory is left for the last round, over a slow link.
 throttle_migrations "$at"
-migrate_in_background --migration-transport tcp --migration-bandwidth 1 --migration-downtime 2000000
+migrate_once --migration-transport tcp --migration-bandwidth 1 --migration-downtime 2000000 &
 ok "the switchover begins" wait_until "that" 60 prints paused on "$at" 'virsh domstate vm1'
 lose_power "$to"
 cut_link "$to" all # it boots within seconds after its fencing, and would reset the connection
